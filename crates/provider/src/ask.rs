@@ -1,5 +1,6 @@
 //! Runs the look-ups of an adapter: sends the requests, page by page, and collects the results.
 
+mod account_list;
 mod follow;
 mod follow_up;
 mod listing;
@@ -28,12 +29,13 @@ use super::get_only::{Call, GetOnly, Limits};
 use super::json::{Json, Pointer};
 use super::object::ObjectRole;
 use super::pace::Paces;
-use super::page::Page;
+use super::page::{Page, target_with_cursor};
 use super::read::{self, Charge};
 use super::requests::describe_status;
-use super::template::{self, Id, NotAsked};
+use super::template::{Id, NotAsked};
 use super::window::{Span, Spans};
 
+use account_list::AccountLists;
 pub use listing::{Changes, ChargeList, Pages};
 pub use together::AT_ONCE;
 use together::{Lists, OnRateLimit};
@@ -173,6 +175,7 @@ pub struct Asking<'a> {
     lists: Lists,
     /// The lists that were read ahead for all records.
     shared: Arc<Lists>,
+    account_lists: Arc<AccountLists>,
     /// The periods that were not listed to their end because ids had found every charge, by account
     /// and start.
     cut_short: BTreeSet<(Option<ProviderAccount>, Instant)>,
@@ -231,6 +234,7 @@ impl<'a> Asking<'a> {
             account: None,
             lists: BTreeMap::new(),
             shared: Arc::default(),
+            account_lists: Arc::default(),
             cut_short: BTreeSet::new(),
             known: BTreeMap::new(),
             wrappers: BTreeMap::new(),
@@ -479,12 +483,7 @@ impl<'a> Asking<'a> {
         for _ in 0..pages {
             let mut page = target.to_owned();
             if let Some((paging, cursor)) = paging.zip(list.cursor.take()) {
-                page.extend([
-                    if target.contains('?') { "&" } else { "?" },
-                    &paging.parameter,
-                    "=",
-                ]);
-                page.extend(template::encoded(&cursor));
+                page = target_with_cursor(target, paging, &cursor);
                 seen_cursors.push(cursor);
             }
             let Some(json) = self.request(look_up.into(), &page, &mut list.steps).await? else {

@@ -11,8 +11,8 @@ use payments::evidence::Class;
 use payments::ids::ProviderRef;
 use payments::links::LinkTarget;
 
-use super::adapter::State;
-use super::json::Pointer;
+use super::adapter::{NoSuchObject, Paging, State};
+use super::json::{Json, Pointer};
 use super::refund_list::RefundList;
 use super::template::Template;
 
@@ -43,8 +43,8 @@ pub struct ObjectKind {
     pub counterparts: Vec<(Pointer, Pointer)>,
 }
 
-/// A second request without which a successful charge is not fully known. It returns a short list.
-#[derive(Debug, Clone, Default, PartialEq, Eq)]
+/// A second request without which a successful charge is not fully known. It returns a list.
+#[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FollowUp {
     pub path: Template,
     /// The field with the id to send, if it is not the object's own.
@@ -52,8 +52,28 @@ pub struct FollowUp {
     pub items: Pointer,
     /// The field in which each item repeats that id.
     pub refers_to: Option<Pointer>,
-    pub more: Option<Pointer>,
     pub topic: Topic,
+    pub extent: Extent,
+}
+
+impl FollowUp {
+    /// Returns the id of the charge that an entry of the list belongs to.
+    pub fn charge_of<'j>(&self, entry: &'j Json) -> Option<&'j str> {
+        entry.at(self.refers_to.as_ref()?)?.scalar()
+    }
+}
+
+/// Whose entries the list of a follow-up holds.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Extent {
+    /// Those of one charge, on one page. `more` is the field that says whether that page is all.
+    Charge { more: Option<Pointer> },
+    /// Those of the whole account, because the provider has no filter by charge.
+    Account {
+        paging: Paging,
+        /// The responses that stand for an empty list.
+        empty: Vec<NoSuchObject>,
+    },
 }
 
 /// The content of a follow-up, which decides what its failure means.

@@ -7,6 +7,7 @@ use payments::query::Window;
 use super::adapter::{Adapter, Cursor, LookUp, Paging, Shape, Sorting};
 use super::json::{Json, Pointer};
 use super::read::{self, Charge};
+use super::template::encoded;
 
 const NO_LIST: &str = "the response has no list where the adapter expects one";
 
@@ -61,6 +62,14 @@ impl Page {
             page.keep_period(window)?;
         }
         Ok(page)
+    }
+
+    /// A page of entries that are not charges. It serves only to find the next page.
+    pub fn of_length(count: usize) -> Self {
+        Self {
+            count,
+            ..Self::default()
+        }
     }
 
     /// Applies the period on our side, for a provider that has no filter by time.
@@ -121,6 +130,16 @@ impl Page {
             (cursor, _) => Ok(cursor),
         }
     }
+}
+
+/// Returns the request for the page that `cursor` selects.
+pub fn target_with_cursor(target: &str, paging: &Paging, cursor: &str) -> String {
+    let separator = if target.contains('?') { '&' } else { '?' };
+    format!(
+        "{target}{separator}{}={}",
+        paging.parameter,
+        encoded(cursor)
+    )
 }
 
 fn list<'j>(json: &'j Json, at: &Pointer) -> Result<&'j [Json], String> {

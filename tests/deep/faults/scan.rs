@@ -78,6 +78,11 @@ const NO_STEPS: &[(&str, &str, &str)] = &[
         "runs calls that lead on at the same time",
     ),
     (
+        "crates/provider/src/ask/account_list.rs",
+        "lock",
+        "a lock of this process; the requests of its holder are steps",
+    ),
+    (
         "crates/provider/src/calibrate.rs",
         "join_all",
         "runs calls that lead on at the same time",

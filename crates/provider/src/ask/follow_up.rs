@@ -5,9 +5,10 @@ use payments::evidence::LookupStep;
 use payments::ids::ProviderRef;
 use payments::query::Query;
 
-use super::super::json::Json;
-use super::super::object::{FollowUp, Topic};
+use super::super::json::{Json, Pointer};
+use super::super::object::{Extent, FollowUp, Topic};
 use super::super::read::{self, Charge};
+use super::account_list::AccountRequest;
 use super::follow::target;
 use super::{Asking, Expectation, Rest, silent};
 use crate::template::Values;
@@ -83,23 +84,52 @@ impl Asking<'_> {
         const NO_ID: &str = "the charge has no id that the request can carry";
         let id = id.ok_or(NO_ID)?;
         let target = target(&follow_up.path, &id, Values::Any).map_err(|_| NO_ID)?;
-        let json = match self.request(Expectation::default(), &target, steps).await {
-            Err(Rest::Silent { why, .. }) => return Err(why),
-            response => response.ok().flatten().unwrap_or(Json::Null),
-        };
-        let Some(Json::List(items)) = json.at(&follow_up.items) else {
-            return Err("the response has no list where the adapter expects one".to_owned());
-        };
-        if let Some(more) = &follow_up.more
-            && json.at(more) != Some(&Json::Truth(false))
-        {
-            return Err("the list may have more than one page".to_owned());
+        match &follow_up.extent {
+            Extent::Charge { more } => {
+                let response = self.follow_up_request(Expectation::default(), &target, steps);
+                let json = response.await?.unwrap_or(Json::Null);
+                let items = items(&json, &follow_up.items)?;
+                if let Some(more) = more
+                    && json.at(more) != Some(&Json::Truth(false))
+                {
+                    return Err("the list may have more than one page".to_owned());
+                }
+                let is_foreign = |item| follow_up.charge_of(item) != Some(id.as_str());
+                if follow_up.refers_to.is_some() && items.iter().any(is_foreign) {
+                    return Err("the list has entries of other charges".to_owned());
+                }
+                Ok(Json::List(items.to_vec()))
+            }
+            Extent::Account { paging, empty } => {
+                let request = AccountRequest {
+                    target: &target,
+                    items: &follow_up.items,
+                    paging,
+                    empty,
+                };
+                let list = self.account_list(&request, steps).await;
+                list.entries_of(&id, follow_up).map(Json::List)
+            }
         }
-        if let Some(at) = &follow_up.refers_to
-            && (items.iter()).any(|item| item.at(at).and_then(Json::scalar) != Some(id.as_str()))
-        {
-            return Err("the list has entries of other charges".to_owned());
-        }
-        Ok(Json::List(items.clone()))
     }
+
+    pub(super) async fn follow_up_request(
+        &self,
+        expected: Expectation<'_>,
+        target: &str,
+        steps: &mut Vec<LookupStep>,
+    ) -> Result<Option<Json>, String> {
+        match self.request(expected, target, steps).await {
+            Ok(json) => Ok(json),
+            Err(Rest::Silent { why, .. }) => Err(why),
+            Err(_) => Err("the provider gave no usable response".to_owned()),
+        }
+    }
+}
+
+pub(super) fn items<'j>(json: &'j Json, at: &Pointer) -> Result<&'j [Json], String> {
+    let Some(Json::List(items)) = json.at(at) else {
+        return Err("the response has no list where the adapter expects one".to_owned());
+    };
+    Ok(items)
 }

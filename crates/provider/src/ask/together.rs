@@ -72,6 +72,7 @@ impl<'a> Asking<'a> {
             account,
             lists: BTreeMap::new(),
             shared: Arc::clone(&self.shared),
+            account_lists: Arc::clone(&self.account_lists),
             cut_short: self.cut_short.clone(),
             known: BTreeMap::new(),
             wrappers: BTreeMap::new(),

@@ -202,7 +202,7 @@ fn shape(section: &mut Section<'_>) -> Shape {
     }
 }
 
-fn paging(mut section: Section<'_>) -> Paging {
+pub fn paging(mut section: Section<'_>) -> Paging {
     let more = pointer(&mut section, "more");
     let parameter = required(&mut section, "parameter", text);
     let total = pointer(&mut section, "total");

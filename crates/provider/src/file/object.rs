@@ -3,9 +3,10 @@
 
 use super::super::declared::Section;
 use super::super::json::Pointer;
-use super::super::object::{Fields, FollowUp, ObjectKind, ObjectRole, RelatedList, Topic};
+use super::super::object::{Extent, Fields, FollowUp, ObjectKind, ObjectRole, RelatedList, Topic};
 use super::super::refund_list::RefundList;
 use super::super::template::Template;
+use super::look_up::{no_such_objects, paging};
 use super::{one_of, optional_text, pointer, required, required_section, state, text, value};
 
 /// Reads the keys that the main object and the others have in common.
@@ -60,16 +61,37 @@ fn related_list(mut section: Section<'_>) -> RelatedList {
 
 fn follow_up(mut section: Section<'_>) -> FollowUp {
     const TOPICS: [(&str, Topic); 2] = [("refunds", Topic::Refunds), ("disputes", Topic::Disputes)];
+    let extent = extent(&mut section);
+    let parse_path = match extent {
+        Extent::Charge { .. } => Template::parse,
+        Extent::Account { .. } => Template::parse_unfiltered,
+    };
     let follow_up = FollowUp {
-        path: required(&mut section, "path", Template::parse),
+        path: required(&mut section, "path", parse_path),
         id: pointer(&mut section, "id"),
         items: required(&mut section, "items", Pointer::parse),
         refers_to: pointer(&mut section, "refers_to"),
-        more: pointer(&mut section, "more"),
         topic: required(&mut section, "lists", |word| one_of(word, &TOPICS)),
+        extent,
     };
     section.close();
     follow_up
+}
+
+fn extent(section: &mut Section<'_>) -> Extent {
+    let more = pointer(section, "more");
+    let empty = no_such_objects(section);
+    let Some(paging) = section.section("paging").map(paging) else {
+        if !empty.is_empty() {
+            section.wrong(&section.place(), "`not_found` needs `paging` here");
+        }
+        return Extent::Charge { more };
+    };
+    section.require("refers_to");
+    if more.is_some() {
+        section.wrong(&section.place(), "move `more` into `paging`");
+    }
+    Extent::Account { paging, empty }
 }
 
 fn refund_list(mut section: Section<'_>) -> RefundList {

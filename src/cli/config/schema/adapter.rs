@@ -298,7 +298,7 @@ fn follow_up() -> Vec<Key> {
         key(
             "path",
             Text,
-            "The path and query, with `{provider_ref}` for the id.",
+            "The path and query, with `{provider_ref}` for the id. With `paging` it needs no id.",
         )
         .required(),
         key("id", Pointer, "The id to send.").default_is("the object's own"),
@@ -306,13 +306,25 @@ fn follow_up() -> Vec<Key> {
         key(
             "refers_to",
             Pointer,
-            "The field in which each item must repeat that id.",
+            "The field in which each item must repeat that id. With `paging` it is required, and \
+             selects the items of the charge.",
         ),
         key(
             "more",
             Pointer,
             "The boolean that says whether more pages follow. The request counts as failed unless \
-             it is false.",
+             it is false. It cannot be combined with `paging`.",
+        ),
+        key(
+            "paging",
+            Table(paging()),
+            "Set it where the list holds the items of the whole account. Up to ten pages are \
+             read, once for all charges that are looked up together.",
+        ),
+        key(
+            "not_found",
+            OneOrMore(not_found()),
+            "With `paging`, the responses that stand for an empty list.",
         ),
     ]
 }

@@ -2,6 +2,7 @@
 
 use serde_json::{Value, json};
 
+use payments::evidence::{Class, Evidence};
 use provider::built_in;
 
 use super::{MADE, look_up, open, payment, serve, summary};
@@ -56,6 +57,119 @@ async fn a_paid_charge_is_asked_about_its_disputes() {
     }
 }
 
+/// A paid charge with the fields of both Square and Razorpay.
+fn paid(id: &str, status: &str) -> Value {
+    json!({"id": id, "status": status, "amount": 2000, "currency": "USD", "order_id": "order_9",
+        "amount_money": {"amount": 2000, "currency": "USD"}, "created_at": MADE})
+}
+
+fn square_dispute(payment: &str, state: &str) -> Value {
+    json!({"disputed_payment": {"payment_id": payment}, "state": state})
+}
+
+/// The class of the first charge, and whether the answer says that its disputes are not known.
+fn class_and_doubt(evidence: &Evidence) -> (Class, bool) {
+    let hit = &found(evidence)[0];
+    let caveats = hit.details.caveats.concat();
+    (hit.class, caveats.contains("could not be read"))
+}
+
+#[tokio::test]
+async fn squares_disputes_are_picked_from_the_list_of_the_account() {
+    let endless = |dispute| json!({"disputes": [dispute], "cursor": "next"});
+    let last = |dispute| json!({"disputes": [dispute]});
+    for (status, second_page, expected) in [
+        (200, json!({}), (Class::Succeeded, false)),
+        (
+            200,
+            last(square_dispute("7", "LOST")),
+            (Class::Succeeded, false),
+        ),
+        (
+            200,
+            last(square_dispute("9", "PROCESSING")),
+            (Class::Disputed, false),
+        ),
+        (
+            200,
+            last(square_dispute("9", "ACCEPTED")),
+            (Class::ChargedBack, false),
+        ),
+        (
+            200,
+            endless(square_dispute("9", "LOST")),
+            (Class::ChargedBack, false),
+        ),
+        (
+            200,
+            endless(square_dispute("7", "LOST")),
+            (Class::Succeeded, true),
+        ),
+        (
+            200,
+            last(json!({"state": "LOST"})),
+            (Class::Succeeded, true),
+        ),
+        (403, json!({}), (Class::Succeeded, true)),
+    ] {
+        let routes = [
+            ("/disputes?cursor=next", status, second_page.clone()),
+            ("/disputes", 200, endless(square_dispute("8", "LOST"))),
+            (
+                "/payments/9",
+                200,
+                json!({"payment": paid("9", "COMPLETED")}),
+            ),
+            ("/payments?", 200, json!({})),
+        ];
+        let evidence = look_up("square", &payment(Some("9")), &routes).await;
+        assert_eq!(class_and_doubt(&evidence), expected, "{second_page}");
+    }
+}
+
+#[tokio::test]
+async fn razorpays_disputes_are_found_for_a_stored_payment_and_for_a_stored_order() {
+    let list = |items: Vec<Value>| json!({"count": items.len(), "items": items});
+    let dispute = |payment: &str, status: &str| json!({"payment_id": payment, "status": status});
+    for stored in ["pay_9", "order_9"] {
+        for (last, class) in [
+            (dispute("pay_7", "lost"), Class::Succeeded),
+            (dispute("pay_9", "open"), Class::Disputed),
+            (dispute("pay_9", "lost"), Class::ChargedBack),
+        ] {
+            let routes = [
+                ("/disputes?count=100&skip=100", 200, list(vec![last])),
+                ("/disputes", 200, list(vec![dispute("pay_8", "lost"); 100])),
+                ("/payments/pay_9", 200, paid("pay_9", "captured")),
+                ("/order_9/", 200, list(vec![paid("pay_9", "captured")])),
+                ("?", 200, list(vec![])),
+            ];
+            let evidence = look_up("razorpay", &payment(Some(stored)), &routes).await;
+            assert_eq!(class_and_doubt(&evidence), (class, false), "{stored}");
+        }
+    }
+}
+
+#[tokio::test]
+async fn the_disputes_of_an_account_are_listed_once_for_many_charges() {
+    let charges = ["7", "8", "9"].map(|id| paid(id, "COMPLETED"));
+    let disputes = json!({"disputes": [square_dispute("8", "EVIDENCE_REQUIRED")]});
+    let routes = [
+        ("/disputes", 200, disputes),
+        ("/payments?", 200, json!({"payments": charges})),
+    ];
+    let server = serve(&routes).await;
+    let window = payment(None).window.unwrap();
+    let provider = open("square", "", &server);
+    let pages = provider.charges_made(window.into()).await.unwrap();
+    let classes: Vec<Class> = pages.charges.iter().map(|one| one.class).collect();
+    assert_eq!(
+        classes,
+        [Class::Succeeded, Class::Disputed, Class::Succeeded]
+    );
+    assert_eq!((pages.requests, server.seen().len()), (2, 2));
+}
+
 #[tokio::test]
 async fn paystacks_list_by_time_sends_no_request_for_each_charge() {
     let page = json!({"status": true, "data": [paystack_transaction()], "meta": {"pageCount": 1}});
@@ -90,9 +204,7 @@ async fn a_mercado_pago_chargeback_returned_the_money_only_once_it_is_settled() 
 
 #[test]
 fn an_adapter_that_cannot_see_open_disputes_says_so() {
-    for name in [
-        "square", "mollie", "razorpay", "midtrans", "xendit", "vnpay", "momo", "zalopay",
-    ] {
+    for name in ["mollie", "midtrans", "xendit", "vnpay", "momo", "zalopay"] {
         let caveat = built_in(name).unwrap().caveats.paid.unwrap();
         assert!(caveat.contains("dispute"), "{name}");
     }
