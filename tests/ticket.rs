@@ -495,7 +495,8 @@ fn a_film_shows_what_was_shown_and_nobodys_name() {
     console.poll(snapshot);
     console.keys("7/xxxxx xxxx<Enter>jjtwwj<Esc>yY<Esc>");
     console.send(Msg::Paste("xxx xxxxx".into()));
-    console.keys("<Esc>2v");
+    console.keys("<Esc>2").wait(1);
+    console.keys("v");
     console.wait(1);
     let filmed = console.filmed.take().expect("it was filmed");
     assert!(
@@ -531,6 +532,17 @@ fn typing_on_the_ticket_screen_starts_the_search_with_its_first_letter() {
     console.keys("7ord_88213").shows("FIND  ord_88213");
     console.keys("<Enter>");
     assert!(matches!(console.model.place, Place::Ticket(..)));
+}
+
+#[test]
+fn a_digit_starts_a_search_if_another_key_follows_and_opens_its_tab_otherwise() {
+    let mut console = with("dark", Desk::telling("twice"), Acting::On);
+    console.keys("788213").wait(2);
+    console.shows("FIND  88213");
+
+    console.keys("<Esc>2").wait(2);
+    assert_eq!(console.model.place, Place::Screen(ScreenId::STUCK));
+    assert!(console.model.is_browsing());
 }
 
 #[test]

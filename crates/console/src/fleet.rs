@@ -13,7 +13,7 @@ use crate::list::moved;
 use crate::model::Model;
 use crate::msg::Msg;
 use crate::place::{Place, ScreenId};
-use crate::update::update;
+use crate::update::{pending_tab, update};
 use monitor::snapshot::Attention;
 use payments::time::{Instant, Now, Seconds};
 
@@ -205,7 +205,13 @@ impl Fleet {
             Some(_) | None => return Vec::new(),
         };
         self.show(Shown::One);
-        self.update(self.at, Msg::Key(key), now)
+        let mut effects = self.update(self.at, Msg::Key(key), now);
+        // A digit on this page names a tab, even if the console was left on the ticket screen.
+        if let Some(console) = self.consoles.get_mut(self.at) {
+            let out = pending_tab::open(console);
+            effects.extend(console.apply(out, now));
+        }
+        effects
     }
 
     pub fn view(&self, frame: &mut Frame<'_>, now: Now) {

@@ -11,6 +11,7 @@ use crate::keys::keymap::Scope;
 use crate::notice::Notice;
 use crate::place::{Past, Place, ScreenId};
 use crate::screen::Screens;
+use crate::update::pending_tab::PendingTab;
 use crate::world::picture::Freshness;
 use crate::world::team::Seat;
 use crate::world::{Setup, World};
@@ -55,6 +56,7 @@ pub struct Model {
     pub screens: Screens,
     pub dialog: Option<Dialog>,
     pub line: Option<LineInput>,
+    pub pending_tab: Option<PendingTab>,
     /// The commands of this session, the latest last. They may name customers, so they are never
     /// saved.
     pub commands: Vec<String>,
@@ -93,6 +95,7 @@ impl Model {
             screens: Screens::default(),
             dialog: None,
             line: None,
+            pending_tab: None,
             commands: Vec::new(),
             notice: None,
             input: InputGuards::default(),
@@ -148,12 +151,9 @@ impl Model {
         own.map_or(chord, |own| own.stands_for)
     }
 
-    /// Whether a key is the first character of a search on the ticket screen. Digits switch tabs, where there are tabs.
+    /// Whether a key is the first character of a search on the ticket screen.
     pub fn starts_search(&self, chord: Chord, now: Now) -> bool {
-        let has_tabs = self.world.setup.team.seat == Seat::OnCall;
-        let is_text = |typed: char| {
-            typed.is_alphabetic() || typed == '#' || (typed.is_numeric() && !has_tabs)
-        };
+        let is_text = |typed: char| typed.is_alphanumeric() || typed == '#';
         chord.typed().is_some_and(is_text) && self.scopes(now).first() == Some(&Scope::Find)
     }
 
@@ -187,7 +187,7 @@ impl Model {
             }
         });
         let notice = self.notice.as_ref().map(Notice::until);
-        [turn, notice]
+        [turn, notice, self.pending_tab.map(|tab| tab.opens_at)]
             .into_iter()
             .flatten()
             .filter(|at| *at > now.0)

@@ -20,6 +20,7 @@ mod apply;
 pub mod command;
 mod keys;
 pub mod line;
+pub mod pending_tab;
 mod polls;
 
 pub fn update(model: &mut Model, msg: Msg, now: Now) -> Vec<Effect> {
@@ -48,6 +49,9 @@ pub fn update(model: &mut Model, msg: Msg, now: Now) -> Vec<Effect> {
 }
 
 fn take(model: &mut Model, msg: Msg, now: Now) -> Out {
+    if matches!(msg, Msg::Key(_) | Msg::Paste(_)) {
+        model.pending_tab = None;
+    }
     match msg {
         Msg::Key(chord) => return keys::press(model, chord, now),
         Msg::Paste(text) => return line::paste(model, &text, now),
@@ -60,6 +64,9 @@ fn take(model: &mut Model, msg: Msg, now: Now) -> Out {
         }
         Msg::Resized(width, height) => model.world.size = (width, height),
         Msg::Drawn => model.in_plan(|plan, _| plan.steps.on_screen.drawn(now)),
+        Msg::Wake if model.pending_tab.is_some_and(|tab| tab.is_due(now)) => {
+            return pending_tab::open(model);
+        }
         Msg::Wake => return model.in_plan(|plan, world| plan.on_wake(world, now)),
         Msg::Connected(facts) => {
             model.world.setup.context.role.clone_from(&facts.role);

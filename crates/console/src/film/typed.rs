@@ -10,6 +10,7 @@ use crate::msg::Msg;
 use crate::place::ScreenId;
 use crate::screen::records::is_syntax;
 use crate::update::command;
+use crate::update::pending_tab::PendingTab;
 use payments::ids::RecordId;
 use payments::time::Now;
 
@@ -33,7 +34,10 @@ pub(super) fn key(real: &Model, masked: &Model, chord: Chord, now: Now) -> Chord
         }
     };
     match field(real) {
-        InField::Box if real.starts_search(chord, now) => Chord::char('x'),
+        // A first digit is kept if it may still open its tab.
+        InField::Box if real.starts_search(chord, now) => {
+            kept(PendingTab::of(real, chord, now).is_some(), 'x')
+        }
         // An unbound letter may have been meant for another window.
         InField::None | InField::Box => kept(
             keymap::lookup(&real.scopes(now), real.shipped(chord)).is_some(),

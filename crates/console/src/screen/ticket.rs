@@ -165,9 +165,15 @@ impl Screen for State {
 
     fn view(&self, world: &World, canvas: &mut Canvas<'_>, area: Rect, _: Now) {
         let mut lines = vec![
-        Line::new(Role::Heading, " Was this customer charged twice, and what should I reply?"),
-        Line::plain(" Type or paste an order, payment, key, provider id, customer, an amount with its date, or the whole message. Before a digit, press ").and(Role::Key, "/").then("."),
-    ];
+            Line::new(
+                Role::Heading,
+                " Was this customer charged twice, and what should I reply?",
+            ),
+            Line::plain(
+                " Type or paste an order, payment, key, provider id, customer, an amount with \
+                 its date, or the whole message.",
+            ),
+        ];
         lines.extend(box_lines(self, area.width, canvas));
         match &self.finding {
             Finding::Nothing => {}

@@ -1,6 +1,7 @@
 //! Filters and routes key presses. The input line comes first, then the dialog, the screen and the
 //! console.
 
+use super::pending_tab::PendingTab;
 use super::{command, line};
 use crate::dialog::menu::Menu;
 use crate::dialog::steps::Phase;
@@ -21,11 +22,15 @@ use payments::time::Now;
 pub fn press(model: &mut Model, chord: Chord, now: Now) -> Out {
     if model.starts_search(chord, now) {
         model.open_find_box();
+        model.pending_tab = PendingTab::of(model, chord, now);
     }
     let (scopes, chord) = (model.scopes(now), model.shipped(chord));
     let is_typing = scopes.iter().any(|scope| scope.takes_text());
     match model.input.judge(chord, now) {
-        Verdict::TooSoonAfterFocus => return Out::none(),
+        Verdict::TooSoonAfterFocus => {
+            model.pending_tab = None;
+            return Out::none();
+        }
         Verdict::Burst(_) if scopes.contains(&Scope::Phrase) => {
             line::edit(model, |phrase| phrase.set(""));
             return Out::caution(

@@ -89,7 +89,7 @@ pub const KEYMAP: &[Binding] = &[
     row(S::Record, &[c('K')], Do::Row(Row::Previous), "Previous record of the list", Some((11, "previous"))),
     row(S::Record, &[c('t')], Do::Row(Row::Raw), "Switch between the diagram, the timeline table and the raw data", Some((20, "table"))),
     row(S::Record, &[c('v')], Do::Ticket(Ticket::Verdict), "Check whether this record's customer was charged twice", Some((12, "charged twice?"))),
-    row(S::Find, &[c('/')], Do::App(App::Filter), "Open the search box; any letter, or a paste, opens it too", Some((1, "search"))),
+    row(S::Find, &[c('/')], Do::App(App::Filter), "Open the search box; typing or pasting opens it too, but a digit that no key follows within a second opens its tab", Some((1, "search"))),
     row(S::Find, &[k(Key::Enter)], Do::Row(Row::Enter), "Open the verdict for the selected row, or the search box if there are no rows", Some((2, "open"))),
     row(S::Ticket, &[c('y')], Do::App(App::Copy), "Copy the reply for the customer (without internal ids), or the list of similar cases", Some((1, "reply"))),
     row(S::Ticket, &[c('Y')], Do::Ticket(Ticket::Facts), "Copy the facts for engineering, as Markdown", Some((9, "facts"))),
