@@ -1,5 +1,6 @@
 //! Live reconciliation between a real database and a provider on loopback.
 
+mod catching_up;
 mod check;
 mod console;
 mod databases;
@@ -104,13 +105,17 @@ impl Shop {
 }
 
 fn reconciler(stripe: &Stripe, databases: Vec<(String, Arc<PgStore>)>) -> Reconciler {
+    Reconciler::new(setup(stripe, databases))
+}
+
+fn setup(stripe: &Stripe, databases: Vec<(String, Arc<PgStore>)>) -> Setup {
     let adapter = provider::built_in("stripe").unwrap().at(stripe.url.clone());
     let limits = Limits {
         per_second: 500,
         ..Limits::default()
     };
     let provider = HttpProvider::open(adapter, &|_| Some("rk_test_1".to_owned()), limits);
-    Reconciler::new(Setup {
+    Setup {
         provider: Arc::new(provider.unwrap()),
         settings: String::new(),
         other_providers: Vec::new(),
@@ -118,7 +123,7 @@ fn reconciler(stripe: &Stripe, databases: Vec<(String, Arc<PgStore>)>) -> Reconc
         databases,
         persistence: Persistence::Memory,
         cadence: Cadence::Once,
-    })
+    }
 }
 
 /// Updates the comparison as it would be so many seconds from now, until it has caught up.

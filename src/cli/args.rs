@@ -121,7 +121,8 @@ pub struct CheckArgs {
     /// Write the output to this file atomically instead of printing it
     #[arg(long, value_name = "FILE")]
     pub output: Option<PathBuf>,
-    /// Check every rule against all rows, not only those that changed in the last minute
+    /// Check every rule against all rows, not only those that changed in the last minute, and
+    /// compare the provider's whole window however long that takes
     #[arg(long, visible_alias = "full")]
     pub audit: bool,
     /// How long to wait for a slow database [default with several databases: 8, or 2 if another one

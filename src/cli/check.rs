@@ -45,7 +45,12 @@ pub async fn run(
     variable: Variable<'_>,
     out: &mut Out<'_>,
 ) -> ExitCode {
-    let (consoles, _) = connect::consoles(all, connect::patient_store, Cadence::Once, variable);
+    let cadence = if args.audit {
+        Cadence::UntilComplete
+    } else {
+        Cadence::Once
+    };
+    let (consoles, _) = connect::consoles(all, connect::patient_store, cadence, variable);
     let verdicts = asking::verdicts(all, consoles, args, out).await;
     print(&verdicts, args, out)
 }

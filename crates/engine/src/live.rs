@@ -18,7 +18,9 @@ use databases::{Databases, SlowDatabases};
 use feed::Published;
 pub use feed::{Feed, FeedWatcher, Subscription};
 use payments::ids::ProviderName;
-use payments::live::{Finding, FindingKey, Phase, Problem, Round, Scope, State, Step, Summary};
+use payments::live::{
+    Backlog, Finding, FindingKey, Phase, Problem, Round, Scope, State, Step, Summary,
+};
 use payments::policy::Policy;
 use payments::time::{self, Instant, Seconds};
 use provider::HttpProvider;
@@ -51,6 +53,8 @@ pub enum Cadence {
     /// Runs once, for a command such as `check`. The provider's charges are fetched at most once
     /// per `compare_every` interval.
     Once,
+    /// Like `Once`, but one round follows another until the whole window is compared.
+    UntilComplete,
     /// Keeps running until the console is closed.
     Continuous,
 }
@@ -82,8 +86,18 @@ pub enum Persistence {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Progress {
+    /// Another round follows at once.
+    CatchingUp,
     WaitingForSlow,
     Finished,
+}
+
+/// Why a round ended.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum RoundEnd {
+    /// All steps were done, or one failed.
+    NoMoreSteps,
+    OutOfTime(Backlog),
 }
 
 /// Compares one provider's recent charges with the payment rows of one or more databases.
@@ -91,6 +105,7 @@ pub struct Reconciler {
     provider: Arc<HttpProvider>,
     scope: Scope,
     cadence: Cadence,
+    round_time: Duration,
     databases: Databases,
     storage: Storage,
     state: State,
@@ -118,12 +133,19 @@ impl Reconciler {
             storage: Storage::new(setup.persistence, &setup.provider, &databases),
             provider: setup.provider,
             cadence: setup.cadence,
+            round_time: ROUND_TIME,
             databases,
             state: State::new(&scope),
             scope,
             acknowledged: BTreeSet::new(),
             published: watch::Sender::default(),
         }
+    }
+
+    /// Replaces the time limit of a round.
+    #[must_use]
+    pub fn with_round_time(self, round_time: Duration) -> Self {
+        Self { round_time, ..self }
     }
 
     /// Returns one subscription per database, through which the reconciliation results arrive.
@@ -158,7 +180,7 @@ impl Reconciler {
         select_all(stores.iter().map(|store| Box::pin(store.answered()))).await;
         loop {
             self.update(clock::now().0).await;
-            if self.cadence == Cadence::Once {
+            if self.cadence != Cadence::Continuous {
                 return;
             }
             let now = clock::now().0;
@@ -205,7 +227,7 @@ impl Reconciler {
 
     async fn compare(&mut self, now: Instant, is_due: bool) {
         if is_due && self.databases.any_responding() {
-            return Box::pin(self.round(now)).await;
+            return Box::pin(self.rounds(now)).await;
         }
         let charges = self.state.charges();
         if !charges.is_empty() {
@@ -215,7 +237,24 @@ impl Reconciler {
         }
     }
 
-    async fn round(&mut self, now: Instant) {
+    /// Runs one round, or as many as the cadence asks for. Several short rounds are used instead of
+    /// a long one, because a round's memory grows with its length and its result ages meanwhile.
+    async fn rounds(&mut self, start: Instant) {
+        let elapsed = clock::stopwatch();
+        let (mut now, mut backlog) = (start, None);
+        while let RoundEnd::OutOfTime(left) = self.round(now, backlog).await
+            && self.cadence == Cadence::UntilComplete
+        {
+            self.publish(now, Progress::CatchingUp);
+            now = Seconds(elapsed().as_secs()).after(start);
+            backlog = Some(left);
+            self.databases.begin().await;
+        }
+    }
+
+    /// Runs one round. It goes on past its time limit until less than `backlog` is left, so that a
+    /// series of rounds ends even where new charges arrive faster than they can be listed.
+    async fn round(&mut self, now: Instant, backlog: Option<Backlog>) -> RoundEnd {
         let elapsed = clock::stopwatch();
         let mut state = self.state.clone();
         let scope = self.scope.clone();
@@ -223,10 +262,18 @@ impl Reconciler {
         let mut problem = None;
         let mut stretch = FIRST_STRETCH;
         let mut has_listed = false;
-        while problem.is_none()
-            && !(has_listed && elapsed() >= ROUND_TIME)
-            && let Some(step) = round.next_step()
-        {
+        let mut end = RoundEnd::NoMoreSteps;
+        while problem.is_none() {
+            if has_listed && elapsed() >= self.round_time {
+                let left = round.state().backlog(&scope, now);
+                if backlog.is_none_or(|before| left < before) {
+                    end = RoundEnd::OutOfTime(left);
+                    break;
+                }
+            }
+            let Some(step) = round.next_step() else {
+                break;
+            };
             let is_listing = matches!(step, Step::List(_));
             if is_listing && has_listed {
                 stretch = stretch.saturating_mul(5).min(LONGEST_STRETCH);
@@ -244,6 +291,7 @@ impl Reconciler {
         self.state
             .forget_acknowledged(&self.scope, &self.acknowledged, now);
         self.storage.save(&self.databases, &self.state).await;
+        end
     }
 
     fn worker(&mut self, now: Instant, stretch: usize) -> Worker<'_> {
@@ -295,12 +343,14 @@ impl Reconciler {
                     .summary(scope, index, acknowledged, problem.as_ref()),
             );
         }
-        let waiting = self.databases.slow_indexes();
+        let waiting = match progress {
+            Progress::CatchingUp => (0..summaries.len()).collect(),
+            Progress::WaitingForSlow => self.databases.slow_indexes().collect(),
+            Progress::Finished => Vec::new(),
+        };
         self.published.send_replace(Published {
             summaries: summaries.clone(),
-            waiting: waiting
-                .filter(|_| progress == Progress::WaitingForSlow)
-                .collect(),
+            waiting,
             warning: self.storage.warning(),
         });
         summaries

@@ -19,6 +19,6 @@ pub use finding::{Finding, FindingKey, FindingKind};
 pub use open_payments::{OpenPayments, SetAside};
 pub use round::{ListedCharge, Purpose, Round, Step, Stretch};
 pub use rows::{Matches, PaymentRow, RowGroup, RowMatch, RowState, Tie, is_offline};
-pub use state::{Phase, Problem, Scope, State};
+pub use state::{Backlog, Phase, Problem, Scope, State};
 pub use summary::{Status, Summary, UnfinishedWindow, is_live_rule, rule_reports};
 pub use tracked::ChargeId;

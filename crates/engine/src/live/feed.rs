@@ -15,7 +15,7 @@ use payments::live::{Status, Summary, UnfinishedWindow, rule_reports};
 pub(super) struct Published {
     /// One summary per database, in order. The list is empty until the first results are published.
     pub summaries: Vec<Summary>,
-    /// The indexes of the slow databases that are still being reconciled.
+    /// The indexes of the databases that are still being reconciled.
     pub waiting: Vec<usize>,
     pub warning: Option<String>,
 }

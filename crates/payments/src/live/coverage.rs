@@ -1,5 +1,6 @@
 //! The times whose charges have been compared.
 
+use chrono::TimeDelta;
 use serde::{Deserialize, Serialize};
 
 use crate::query::Window;
@@ -38,6 +39,13 @@ impl Coverage {
 
     pub fn newest(&self) -> Option<Window> {
         self.0.last().copied()
+    }
+
+    /// Returns how much of `wanted` is not covered.
+    pub fn uncovered(&self, wanted: Window) -> TimeDelta {
+        let length = |from: Instant, to: Instant| (to - from).max(TimeDelta::zero());
+        let overlap = |known: &Window| length(known.from.max(wanted.from), known.to.min(wanted.to));
+        length(wanted.from, wanted.to) - self.0.iter().map(overlap).sum::<TimeDelta>()
     }
 
     /// Returns the newest part of `wanted` that is not covered.
@@ -79,6 +87,7 @@ mod tests {
         let mut coverage = Coverage::default();
         coverage.add(window(20, 40));
         coverage.add(window(60, 80));
+        assert_eq!(coverage.uncovered(window(30, 100)).num_seconds(), 40);
         let mut gaps = Vec::new();
         while let Some(gap) = coverage.newest_gap(window(10, 100)) {
             gaps.push(gap);

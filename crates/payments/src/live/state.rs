@@ -7,6 +7,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use chrono::TimeDelta;
 use serde::{Deserialize, Serialize};
 
 use super::coverage::Coverage;
@@ -61,6 +62,13 @@ pub enum Phase {
     /// The whole window was compared, up to the last round.
     Current,
     Blocked(Problem),
+}
+
+/// The work that is left of a comparison. Unlisted time weighs more than any number of ids.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub struct Backlog {
+    unlisted: TimeDelta,
+    unread_ids: usize,
 }
 
 /// Why a round could not be finished.
@@ -234,6 +242,24 @@ impl State {
 
     /// The newest time before the window that has to be listed before an old open payment can be called abandoned.
     pub(super) fn history_gap(&self, scope: &Scope, now: Instant) -> Option<Window> {
+        self.covered.newest_gap(self.history(scope, now)?)
+    }
+
+    /// Returns the work that is left until the window and the history before it are compared.
+    pub fn backlog(&self, scope: &Scope, now: Instant) -> Backlog {
+        let window = Window {
+            from: scope.back.before(now),
+            to: now,
+        };
+        let wanted = self.history(scope, now).into_iter().chain([window]);
+        Backlog {
+            unlisted: wanted.map(|part| self.covered.uncovered(part)).sum(),
+            unread_ids: self.unread.len(),
+        }
+    }
+
+    /// The time from the oldest open payment to the start of the window.
+    fn history(&self, scope: &Scope, now: Instant) -> Option<Window> {
         let accounts = self.accounts(scope);
         let oldest = self
             .groups
@@ -242,7 +268,7 @@ impl State {
             .filter_map(|group| group.oldest_unfinished)
             .min()
             .filter(|_| self.is_confirmed() && self.history_from.is_none())?;
-        self.covered.newest_gap(Window {
+        Some(Window {
             from: super::round::OVERLAP
                 .before(oldest)
                 .max(Instant::UNIX_EPOCH),

@@ -105,7 +105,7 @@ impl Summary {
                 format!("the last {}", self.extent(now)?)
             }
             (Status::CatchingUp, _) if unfinished == UnfinishedWindow::IsNotKnown => format!(
-                "so far only the last {}. The next run continues",
+                "so far only the last {}. The next run continues, and check --audit runs to the end",
                 self.extent(now)?
             ),
             (Status::CatchingUp | Status::Compared, _) => return None,

@@ -1,0 +1,46 @@
+//! A window that one round cannot cover.
+
+use std::time::Duration;
+
+use engine::clock;
+use engine::live::{Cadence, Reconciler, Setup};
+use payments::live::{Status, Summary};
+
+use super::{HOUR, Shop, findings, setup};
+
+/// Updates once, with rounds that are out of time after their first list.
+async fn update_once(shop: &Shop, cadence: Cadence) -> Summary {
+    let databases = vec![("shop".to_owned(), shop.store())];
+    let setup = Setup {
+        cadence,
+        ..setup(&shop.stripe, databases)
+    };
+    let mut reconciler = Reconciler::new(setup).with_round_time(Duration::ZERO);
+    reconciler.update(clock::now().0).await.remove(0)
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_audit_goes_on_until_the_oldest_charge_is_compared() {
+    let mut shop = Shop::open().await;
+    let sales = "INSERT INTO pays (cart, intent, state, made)
+        SELECT 'ord-' || n, 'pi_' || n, 'paid', now() - n * interval '10 s' FROM generate_series(100, 1300) n";
+    shop.ground.run(sales).await;
+    for order in 100..=1_300 {
+        let ago = i64::from(order) * 10;
+        shop.stripe.pay(&order.to_string(), Some(order), ago);
+    }
+    shop.row(9_000, "", "open", 10 * HOUR).await;
+    shop.stripe.pay("9000", Some(9_000), 10 * HOUR);
+
+    let partial = update_once(&shop, Cadence::Once).await;
+    assert_eq!(partial.status, Status::CatchingUp);
+    assert_eq!(findings(&partial), Vec::<String>::new());
+
+    let whole = update_once(&shop, Cadence::UntilComplete).await;
+    assert_eq!(whole.status, Status::Compared);
+    let found = findings(&whole);
+    assert!(
+        found.len() == 1 && found[0].starts_with("pi_9000 "),
+        "{found:?}"
+    );
+}
