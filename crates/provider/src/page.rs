@@ -142,7 +142,7 @@ pub fn target_with_cursor(target: &str, paging: &Paging, cursor: &str) -> String
     )
 }
 
-fn list<'j>(json: &'j Json, at: &Pointer) -> Result<&'j [Json], String> {
+pub fn list<'j>(json: &'j Json, at: &Pointer) -> Result<&'j [Json], String> {
     let Some(Json::List(items)) = json.at(at) else {
         return Err(NO_LIST.to_owned());
     };

@@ -13,7 +13,7 @@ use payments::ids::ProviderRef;
 use super::super::adapter::{NoSuchObject, Paging};
 use super::super::json::{Json, Pointer};
 use super::super::object::{FollowUp, Topic};
-use super::super::page::{Page, target_with_cursor};
+use super::super::page::{self, Page, target_with_cursor};
 use super::together::Key;
 use super::{Asking, Expectation};
 
@@ -98,7 +98,7 @@ impl Asking<'_> {
             let Some(json) = response.await? else {
                 return Ok(());
             };
-            let items = super::follow_up::items(&json, request.items)?;
+            let items = page::list(&json, request.items)?;
             list.items.extend_from_slice(items);
             cursor = Page::of_length(items.len()).next(&json, request.paging, cursor.as_ref())?;
             if cursor.is_none() {

@@ -5,8 +5,9 @@ use payments::evidence::LookupStep;
 use payments::ids::ProviderRef;
 use payments::query::Query;
 
-use super::super::json::{Json, Pointer};
+use super::super::json::Json;
 use super::super::object::{Extent, FollowUp, Topic};
+use super::super::page;
 use super::super::read::{self, Charge};
 use super::account_list::AccountRequest;
 use super::follow::target;
@@ -88,7 +89,7 @@ impl Asking<'_> {
             Extent::Charge { more } => {
                 let response = self.follow_up_request(Expectation::default(), &target, steps);
                 let json = response.await?.unwrap_or(Json::Null);
-                let items = items(&json, &follow_up.items)?;
+                let items = page::list(&json, &follow_up.items)?;
                 if let Some(more) = more
                     && json.at(more) != Some(&Json::Truth(false))
                 {
@@ -125,11 +126,4 @@ impl Asking<'_> {
             Err(_) => Err("the provider gave no usable response".to_owned()),
         }
     }
-}
-
-pub(super) fn items<'j>(json: &'j Json, at: &Pointer) -> Result<&'j [Json], String> {
-    let Some(Json::List(items)) = json.at(at) else {
-        return Err("the response has no list where the adapter expects one".to_owned());
-    };
-    Ok(items)
 }

@@ -318,8 +318,9 @@ fn follow_up() -> Vec<Key> {
         key(
             "paging",
             Table(paging()),
-            "Set it where the list holds the items of the whole account. Up to ten pages are \
-             read, once for all charges that are looked up together.",
+            "How the next page of a list is requested. In a follow-up, set it only if the list \
+             holds the items of the whole account. Up to ten pages are then read, once for all \
+             charges that are looked up together.",
         ),
         key(
             "not_found",
