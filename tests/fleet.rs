@@ -3,6 +3,7 @@
 use console::fleet::Fleet;
 use console::keys::key::{Chord, Key};
 use console::msg::Polled;
+use console::place::{Place, ScreenId};
 use console::{Acting, Effect, Msg};
 use monitor::snapshot::{Attention, DataWarning, Snapshot};
 use payments::money::{AtRisk, Count, Money};
@@ -153,7 +154,7 @@ fn keys_reach_one_database_and_no_key_leaves_its_dialog_for_another() {
 }
 
 #[test]
-fn a_payment_more_is_drawn_at_once_and_the_same_ones_with_the_next_second() {
+fn a_payment_more_is_drawn_at_once_and_the_same_ones_with_the_next_frame() {
     let mut one = Fleet::new(vec![Console::showing(stuck(41, 100)).model]);
     one.update(0, Msg::Resized(80, 24), Now(noon()));
     let polled = |count| {
@@ -163,12 +164,24 @@ fn a_payment_more_is_drawn_at_once_and_the_same_ones_with_the_next_second() {
             next_try: None,
         })
     };
-    assert!(one.can_wait(0, &polled(41), Now(noon())));
-    assert!(!one.can_wait(0, &polled(42), Now(noon())));
-    assert!(
-        !one.can_wait(0, &polled(41), Now(Seconds(31).after(noon()))),
-        "nobody touches it: polls set the pace"
-    );
+    assert!(one.can_wait(0, &polled(41)));
+    assert!(!one.can_wait(0, &polled(42)));
+}
+
+#[test]
+fn a_digit_on_the_summary_page_opens_its_tab_and_starts_no_search() {
+    let mut fleet = fleet("dark", [Some(calm()), Some(calm()), Some(calm())]);
+    let mut now = noon();
+    let mut after = |keys: &str| {
+        for key in keys.chars() {
+            now = Seconds(2).after(now);
+            fleet.update(fleet.at, Msg::Key(Chord::char(key)), Now(now));
+        }
+        let console = fleet.on_view().unwrap();
+        (console.place.clone(), console.is_browsing())
+    };
+    assert_eq!(after("707"), (Place::Screen(ScreenId::TICKET), true));
+    assert_eq!(after("01"), (Place::Screen(ScreenId::OVERVIEW), true));
 }
 
 #[test]
@@ -211,7 +224,7 @@ fn of_many_databases_only_the_one_on_the_screen_is_watched_closely() {
 }
 
 #[test]
-fn a_console_that_nobody_touches_waits_three_seconds_for_a_poll() {
+fn an_idle_console_is_redrawn_every_five_seconds() {
     let mut one = Fleet::new(vec![Console::with(calm(), "dark", Acting::On).model]);
     one.update(0, Msg::Resized(80, 24), Now(noon()));
     let mut now = noon();
@@ -221,7 +234,7 @@ fn a_console_that_nobody_touches_waits_three_seconds_for_a_poll() {
         now = one.next_wake(Now(last));
         (now - last).num_seconds()
     });
-    assert_eq!((&gaps[..30], &gaps[33..]), (&[1; 30][..], &[3; 7][..]));
+    assert_eq!((&gaps[..30], &gaps[33..]), (&[1; 30][..], &[5; 7][..]));
     assert_eq!(one.consoles[0].world.attention, Attention::Unattended);
     one.update(0, Msg::Key(Chord::char('j')), Now(now));
     assert_eq!(one.consoles[0].world.attention, Attention::Close);

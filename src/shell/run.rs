@@ -44,8 +44,7 @@ impl Session {
         let (mut place, mut msg) = (0, Msg::Resized(columns, rows));
         let (mut next_frame, mut is_drawn) = (Instant::now(), false);
         loop {
-            is_drawn = matches!(msg, Msg::Drawn)
-                || (is_drawn && self.fleet.can_wait(place, &msg, clock::now()));
+            is_drawn = matches!(msg, Msg::Drawn) || (is_drawn && self.fleet.can_wait(place, &msg));
             if self.take(place, msg) == Leave::Now {
                 break;
             }

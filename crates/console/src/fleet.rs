@@ -13,7 +13,8 @@ use crate::list::moved;
 use crate::model::Model;
 use crate::msg::Msg;
 use crate::place::{Place, ScreenId};
-use crate::update::{pending_tab, update};
+use crate::update::pending_tab::{self, PendingTab};
+use crate::update::update;
 use monitor::snapshot::Attention;
 use payments::time::{Instant, Now, Seconds};
 
@@ -22,9 +23,10 @@ mod page;
 /// Up to this many databases are all polled at the full rate.
 const FEW: usize = 4;
 
-/// After this long without a key, the screen is redrawn only on each poll or after `IDLE_REST`.
+/// After this long without a key, the screen is redrawn only for a message that cannot wait or
+/// after `IDLE_REST`. Drawing is the largest part of an idle console's CPU time.
 const IDLE_AFTER: Seconds = Seconds(30);
-const IDLE_REST: Seconds = Seconds(3);
+const IDLE_REST: Seconds = Seconds(5);
 
 #[derive(Debug)]
 pub struct Fleet {
@@ -88,8 +90,8 @@ impl Fleet {
 
     /// Whether a message can wait for the next frame. This is true for a poll of a database that is
     /// not visible, and for a poll that does not change the payments at risk on the Overview, which
-    /// is redrawn every second anyway.
-    pub fn can_wait(&self, place: usize, msg: &Msg, now: Now) -> bool {
+    /// is redrawn regularly anyway.
+    pub fn can_wait(&self, place: usize, msg: &Msg) -> bool {
         let Msg::Polled(polled) = msg else {
             return false;
         };
@@ -98,7 +100,6 @@ impl Fleet {
         };
         let polls = console.world.snapshot().zip(polled.result.as_ref().ok());
         console.is_browsing()
-            && !self.is_idle(now)
             && console.place == Place::Screen(ScreenId::OVERVIEW)
             && polls.is_some_and(|(old, new)| old.at_risk == new.at_risk)
     }
@@ -204,7 +205,13 @@ impl Fleet {
             Some(Command::Go | Command::App(AppCommand::Help | AppCommand::NoDelete)) => chord,
             Some(_) | None => return Vec::new(),
         };
+        // On the ticket screen, a digit that opens no other tab would start a search.
+        let is_only_text =
+            console.starts_search(key, now) && PendingTab::of(console, key, now).is_none();
         self.show(Shown::One);
+        if is_only_text {
+            return Vec::new();
+        }
         let mut effects = self.update(self.at, Msg::Key(key), now);
         // A digit on this page names a tab, even if the console was left on the ticket screen.
         if let Some(console) = self.consoles.get_mut(self.at) {
