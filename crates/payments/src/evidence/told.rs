@@ -16,7 +16,7 @@ pub enum Says {
     Refunded,
     /// A refund failed or was cancelled, so the merchant keeps the money.
     RefundFailed,
-    /// The customer disputes it with the bank.
+    /// The customer has disputed it with the bank.
     Disputed,
     /// The bank charged the payment back.
     ChargedBack,

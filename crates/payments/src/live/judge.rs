@@ -477,7 +477,7 @@ fn mismatch(charge: &Tracked, recorded: &RowMatch) -> Option<Disagreement> {
             says(FindingKind::NotCharged, Some(taken), what)
         }
         Class::Disputed => {
-            let what = "the customer disputes its charge".to_owned();
+            let what = "the customer has disputed its charge".to_owned();
             says(FindingKind::Disputed, Some(taken), what)
         }
         Class::ChargedBack => {

@@ -51,7 +51,7 @@ impl Case<'_> {
             // A refund in progress leads to a wait, once the charge has passed the other checks.
             Class::Failed | Class::Refunding => return None,
             Class::Disputed => {
-                return refuse(format!("The customer disputes {name} with the bank."));
+                return refuse(format!("The customer has disputed {name} with the bank."));
             }
             Class::ChargedBack => {
                 return refuse(format!(

@@ -33,7 +33,7 @@ pub(super) fn charge(one: &Placed<'_>) -> String {
         }
         ChargeState::Taken => "was captured and is not refunded",
         ChargeState::Refunding => "was captured, and a refund is in progress",
-        ChargeState::Disputed => "was captured, and the customer disputes it with the bank",
+        ChargeState::Disputed => "was captured, and the customer has disputed it with the bank",
         ChargeState::ChargedBack => "was captured and then charged back by the bank",
         ChargeState::GivenBack => "was captured and refunded",
         ChargeState::Held => "is an authorisation hold that was not captured",
