@@ -221,6 +221,12 @@ const GROUPS: &[(&str, &[Limit])] = &[
                 "MOST_PAGES",
             ),
             (
+                "Pages that are read of the list of disputes at Square or Razorpay, also in a look-up.",
+                Count,
+                "crates/provider/src/ask/account_list.rs",
+                "MOST_PAGES",
+            ),
+            (
                 "Difference between this machine's clock and the database's.",
                 Time,
                 "crates/engine/src/live/databases.rs",
