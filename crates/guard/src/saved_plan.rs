@@ -5,6 +5,7 @@
 
 mod completion;
 mod confirmed;
+mod file;
 mod progress;
 mod proposal;
 mod result;
@@ -16,7 +17,7 @@ use std::str::FromStr;
 
 use serde::{Deserialize, Serialize};
 
-use crate::plan::{Refused, hash_of};
+use crate::plan::Refused;
 use crate::plan_line::PlanLine;
 use payments::ids::{Operator, OrderId, PlanHash, RecordId, Version};
 use payments::policy::Context;
@@ -24,6 +25,7 @@ use payments::time::{Instant, Now};
 
 pub use completion::Completion;
 pub use confirmed::{Confirmed, Next, Start};
+pub use file::PlanFileError;
 pub use progress::Progress;
 pub use proposal::{Proposal, restrict_to_batch};
 pub use result::{Status, StepReport, StepResult};
@@ -33,13 +35,10 @@ pub use summary::{Subtotal, Summary};
 /// The maximum number of steps in one plan.
 pub const MOST_STEPS: usize = 10_000;
 
-/// The version of the file format.
-const FORMAT: u64 = 1;
-
 /// The number of hexadecimal digits in a plan's id.
 const ID_DIGITS: usize = 16;
 
-/// The start of the SHA-256 of a saved plan's whole content. Typing it takes the place of the phrase.
+/// The start of the SHA-256 of a plan's file. Typing it takes the place of the phrase.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct PlanId(String);
 
@@ -140,30 +139,14 @@ pub struct SavedStep {
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct SavedPlan {
-    version: u64,
     origin: Origin,
     made_at: Instant,
     expires_at: Instant,
     steps: Vec<SavedStep>,
-    #[serde(default)]
     summary: Summary,
-}
-
-/// The reason why a file is not the requested plan.
-#[derive(Debug, thiserror::Error)]
-pub enum PlanFileError {
-    #[error("it is damaged ({0})")]
-    Damaged(#[from] serde_json::Error),
-    #[error("it has format {0}, and this version of unstuck reads format {FORMAT}")]
-    Format(u64),
-    #[error("its content does not match its id, so it was changed after it was made")]
-    Altered,
-}
-
-/// The one field that every format has.
-#[derive(Deserialize)]
-struct Versioned {
-    version: Option<u64>,
+    /// The id of the file that the plan was read from. Only [`SavedPlan::decode`] sets it.
+    #[serde(skip)]
+    file_id: Option<PlanId>,
 }
 
 impl SavedPlan {
@@ -175,30 +158,12 @@ impl SavedPlan {
             .collect();
         Self {
             summary: Summary::of(proposals),
-            version: FORMAT,
+            file_id: None,
             origin,
             made_at: now.0,
             expires_at: context.policy.plan_life.after(now.0),
             steps,
         }
-    }
-
-    /// Returns the text of the plan's file, and the id that covers it.
-    pub fn encode(&self) -> Result<(PlanId, String), serde_json::Error> {
-        let text = serde_json::to_string_pretty(self)?;
-        Ok((id_of(&text), text))
-    }
-
-    /// Reads the text of a plan's file, and checks it against the id that the operator typed.
-    pub fn decode(id: &PlanId, text: &str) -> Result<Self, PlanFileError> {
-        let Versioned { version } = serde_json::from_str(text)?;
-        if let Some(other) = version.filter(|version| *version != FORMAT) {
-            return Err(PlanFileError::Format(other));
-        }
-        if id_of(text) != *id {
-            return Err(PlanFileError::Altered);
-        }
-        Ok(serde_json::from_str(text)?)
     }
 
     pub fn steps(&self) -> &[SavedStep] {
@@ -228,8 +193,4 @@ impl SavedPlan {
             "Nothing was changed. Make your own plan in this environment.",
         ))
     }
-}
-
-fn id_of(text: &str) -> PlanId {
-    PlanId(hash_of(&[text]).as_str().chars().take(ID_DIGITS).collect())
 }

@@ -20,6 +20,10 @@ use payments::recovery::{self, Decision, Step};
 use payments::terms::{HoldKind, PaymentRow};
 use payments::time::{self, Instant, Now};
 
+/// The format of a plan's hash, named after the release that introduced it. It does not follow the
+/// program's version, because saved plans and approvals hold these hashes across an upgrade.
+const HASH_FORMAT: &str = "0.2.0";
+
 /// Returns the recovery table's decision about a record for the current operator.
 pub fn step_of(dossier: &RecordFacts, context: &Context) -> Decision {
     step_for(dossier, context, &context.holder(), dossier.at)
@@ -97,7 +101,7 @@ pub fn draw(
         context.environment.name.clone(),
         context.operator.to_string(),
         context.role.clone(),
-        env!("CARGO_PKG_VERSION").to_owned(),
+        HASH_FORMAT.to_owned(),
         latest.map_or_else(|| "no look-up".to_owned(), said),
     ];
     hashed.extend(order_part(&record));

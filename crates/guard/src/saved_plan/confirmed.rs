@@ -77,7 +77,7 @@ impl SavedPlan {
     ) -> Result<Confirmed, Refused> {
         self.check_origin(here)?;
         Self::accepts_reason(&words, &context.policy)?;
-        if !self.encode().is_ok_and(|(own, _)| own == id) {
+        if !self.has_id(&id) {
             return Err(Refused::new("The plan does not match its id.", PLAN_AGAIN));
         }
         let expired_at = self.is_expired(now).then_some(self.expires_at);

@@ -13,4 +13,6 @@ mod completion;
 #[cfg(test)]
 mod plan;
 #[cfg(test)]
+mod plan_file;
+#[cfg(test)]
 mod samples;

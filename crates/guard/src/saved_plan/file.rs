@@ -1,0 +1,91 @@
+//! The format of a plan file.
+//!
+//! A file is one JSON object with the fields of [`PlanFile`]. The plan's id is a hash of the bytes
+//! that were stored, so it stays valid when a later release would write the same plan differently.
+//! A field may be added if it has a default. Any other change needs a new [`FORMAT`], and the
+//! sample in `tests/fixtures` of this crate must still be read.
+
+use serde::{Deserialize, Serialize};
+
+use super::{ID_DIGITS, Origin, PlanId, SavedPlan, SavedStep, Summary};
+use crate::plan::hash_of;
+use payments::time::Instant;
+
+/// The version of the file format.
+const FORMAT: u64 = 1;
+
+#[derive(Serialize, Deserialize)]
+struct PlanFile {
+    version: u64,
+    origin: Origin,
+    made_at: Instant,
+    expires_at: Instant,
+    steps: Vec<SavedStep>,
+    #[serde(default)]
+    summary: Summary,
+}
+
+/// The reason why a file is not the requested plan.
+#[derive(Debug, thiserror::Error)]
+pub enum PlanFileError {
+    #[error("it is damaged ({0})")]
+    Damaged(#[from] serde_json::Error),
+    #[error("it has format {0}, and this version of unstuck reads format {FORMAT}")]
+    Format(u64),
+    #[error("its content does not match its id, so it was changed after it was made")]
+    Altered,
+}
+
+/// The one field that every format has.
+#[derive(Deserialize)]
+struct Versioned {
+    version: Option<u64>,
+}
+
+impl SavedPlan {
+    /// Returns the text of a new file for the plan, and the id that covers this text.
+    pub fn encode(&self) -> Result<(PlanId, String), serde_json::Error> {
+        let text = serde_json::to_string_pretty(&PlanFile {
+            version: FORMAT,
+            origin: self.origin.clone(),
+            made_at: self.made_at,
+            expires_at: self.expires_at,
+            steps: self.steps.clone(),
+            summary: self.summary.clone(),
+        })?;
+        Ok((id_of(&text), text))
+    }
+
+    /// Reads the text of a plan's file, and checks it against the id that the operator typed.
+    pub fn decode(id: &PlanId, text: &str) -> Result<Self, PlanFileError> {
+        let Versioned { version } = serde_json::from_str(text)?;
+        if let Some(other) = version.filter(|version| *version != FORMAT) {
+            return Err(PlanFileError::Format(other));
+        }
+        if id_of(text) != *id {
+            return Err(PlanFileError::Altered);
+        }
+        let file: PlanFile = serde_json::from_str(text)?;
+        Ok(Self {
+            origin: file.origin,
+            made_at: file.made_at,
+            expires_at: file.expires_at,
+            steps: file.steps,
+            summary: file.summary,
+            file_id: Some(id.clone()),
+        })
+    }
+
+    /// Whether `id` is that of the plan's file. A plan that was not read from a file has the id
+    /// that its file would get.
+    pub(super) fn has_id(&self, id: &PlanId) -> bool {
+        match &self.file_id {
+            Some(own) => own == id,
+            None => self.encode().is_ok_and(|(own, _)| own == *id),
+        }
+    }
+}
+
+fn id_of(text: &str) -> PlanId {
+    PlanId(hash_of(&[text]).as_str().chars().take(ID_DIGITS).collect())
+}
