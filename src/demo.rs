@@ -252,7 +252,6 @@ impl Seat {
         if provider.can_sweep() {
             let reconciler = Reconciler::new(live::Setup {
                 provider: Arc::clone(&provider),
-                settings: String::new(),
                 other_providers: Vec::new(),
                 policy: setup.context.policy.clone(),
                 databases: vec![(world::ENVIRONMENT.to_owned(), Arc::clone(&store))],

@@ -5,6 +5,7 @@ mod check;
 mod console;
 mod databases;
 mod findings;
+mod saved_state;
 mod stripe;
 
 use std::sync::Arc;
@@ -117,7 +118,6 @@ fn setup(stripe: &Stripe, databases: Vec<(String, Arc<PgStore>)>) -> Setup {
     let provider = HttpProvider::open(adapter, &|_| Some("rk_test_1".to_owned()), limits);
     Setup {
         provider: Arc::new(provider.unwrap()),
-        settings: String::new(),
         other_providers: Vec::new(),
         policy: Policy::default(),
         databases,

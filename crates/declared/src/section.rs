@@ -6,6 +6,7 @@ use std::ops::Range;
 use toml::Spanned;
 use toml::de::{DeTable, DeValue};
 
+use payments::live::key_text;
 use payments::time::Seconds;
 
 use super::{Placed, Reading, is_near, length};
@@ -30,6 +31,27 @@ pub struct Section<'r> {
     asked: Vec<&'static str>,
 }
 
+fn table_identity<'t, 'r: 't>(entries: impl Iterator<Item = (&'t str, &'t DeValue<'r>)>) -> String {
+    let sorted: BTreeMap<&str, &DeValue<'_>> = entries.collect();
+    let entries = sorted.into_iter();
+    key_text(entries.flat_map(|(key, value)| [key.to_owned(), value_identity(value)]))
+}
+
+fn value_identity(value: &DeValue<'_>) -> String {
+    match value {
+        DeValue::String(text) => text.to_string(),
+        DeValue::Integer(number) => number.to_string(),
+        DeValue::Float(number) => number.to_string(),
+        DeValue::Boolean(flag) => flag.to_string(),
+        DeValue::Datetime(time) => time.to_string(),
+        DeValue::Array(items) => key_text(items.iter().map(|item| value_identity(item.get_ref()))),
+        DeValue::Table(table) => {
+            let entries = table.iter();
+            table_identity(entries.map(|(key, value)| (key.get_ref().as_ref(), value.get_ref())))
+        }
+    }
+}
+
 impl<'r> Section<'r> {
     pub(super) fn new(
         reading: &'r Reading<'r>,
@@ -51,6 +73,13 @@ impl<'r> Section<'r> {
             entries,
             asked: Vec::new(),
         }
+    }
+
+    /// Returns a text of the keys and values that have not been read yet. Comments, layout and the
+    /// order of the keys do not affect it.
+    pub fn identity(&self) -> String {
+        let entries = self.entries.iter();
+        table_identity(entries.map(|(key, (_, value))| (key.as_str(), value.get_ref())))
     }
 
     pub fn place(&self) -> Range<usize> {

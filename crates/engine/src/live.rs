@@ -26,6 +26,7 @@ use payments::time::{self, Instant, Seconds};
 use provider::HttpProvider;
 use steps::{FIRST_STRETCH, LONGEST_STRETCH, Worker};
 use storage::Storage;
+pub use storage::storage_key;
 use store::postgres::PgStore;
 
 mod databases;
@@ -62,9 +63,6 @@ pub enum Cadence {
 /// The settings and connections that a [`Reconciler`] needs.
 pub struct Setup {
     pub provider: Arc<HttpProvider>,
-    /// The provider's configuration as text. Saved reconciliation progress is discarded when this
-    /// text changes.
-    pub settings: String,
     pub other_providers: Vec<ProviderName>,
     pub policy: Policy,
     /// Every database that may hold payments of this provider, with its name.
@@ -116,17 +114,18 @@ pub struct Reconciler {
 impl Reconciler {
     pub fn new(setup: Setup) -> Self {
         let policy = setup.policy;
-        let settings = format!(
-            "{} {:?} {:?}",
-            setup.settings, policy.compare_filter, policy.mode
-        );
+        let settings = guard::plan::hash_of(&[
+            &setup.provider.settings_identity(),
+            &policy.compare_filter.identity(),
+            &policy.mode.map(|mode| mode.to_string()).unwrap_or_default(),
+        ]);
         let scope = Scope {
             provider: setup.provider.name().clone(),
             others: setup.other_providers,
             back: policy.compare_back,
             every: policy.compare_every,
             filter: policy.compare_filter,
-            settings: guard::plan::hash_of(&[&settings]).to_string(),
+            settings: settings.to_string(),
         };
         let databases = Databases::new(setup.databases);
         Self {

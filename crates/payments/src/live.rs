@@ -7,6 +7,7 @@ mod coverage;
 mod filter;
 mod finding;
 mod judge;
+mod key;
 mod open_payments;
 mod round;
 mod rows;
@@ -16,6 +17,7 @@ mod tracked;
 
 pub use filter::ChargeFilter;
 pub use finding::{Finding, FindingKey, FindingKind};
+pub use key::{KeyFormat, key_text};
 pub use open_payments::{OpenPayments, SetAside};
 pub use round::{ListedCharge, Purpose, Round, Step, Stretch};
 pub use rows::{Matches, PaymentRow, RowGroup, RowMatch, RowState, Tie, is_offline};

@@ -29,6 +29,9 @@ pub struct Adapter {
     pub name: ProviderName,
     /// The name in the adapter's file, which stays when the provider is renamed.
     pub kind: String,
+    /// The values of the adapter's file, followed by those of the section that overrides it. Live
+    /// reconciliation compares its whole window again when they change.
+    pub definition: Vec<String>,
     /// The provider's address; `None` when it is given at run time.
     pub address: Option<String>,
     /// The provider's addresses for live and for test payments, where it has separate ones.

@@ -41,6 +41,7 @@ pub fn read(text: &str) -> Result<Adapter, Vec<Mistake>> {
 }
 
 fn adapter(mut top: Section<'_>) -> Adapter {
+    let definition = vec![top.identity()];
     let auth = top.section("auth").map(auth::read);
     let scheme = auth.as_ref().map_or(Scheme::Header, |auth| auth.scheme);
     let own_header = auth.as_ref().map(|auth| auth.header.as_str());
@@ -73,6 +74,7 @@ fn adapter(mut top: Section<'_>) -> Adapter {
     let adapter = Adapter {
         name: ProviderName::new(&kind),
         kind,
+        definition,
         address: value(&mut top, "base_url", |text| {
             address::check(text).map(|_| Some(text.to_owned()))
         }),

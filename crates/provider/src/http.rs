@@ -7,13 +7,11 @@ use std::time::Duration;
 
 use futures_util::stream::{self, StreamExt as _};
 
-use sha2::{Digest as _, Sha256};
-
 use payments::evidence::{Evidence, LookupOutcome, LookupStep, Mode};
 use payments::ids::{ProviderAccount, ProviderName};
+use payments::live::{KeyFormat, key_text};
 use payments::policy::ProviderTerms;
 use payments::query::{Query, Window};
-use payments::text::hex;
 use payments::time::Seconds;
 
 use super::adapter::{Adapter, Sorting};
@@ -21,6 +19,7 @@ use super::address;
 use super::ask::{AT_ONCE, Asking, Changes, ChargeList, Pages, Rest, Trace};
 use super::calibrate::Calibrations;
 use super::credentials::Credentials;
+use super::fingerprint::Fingerprint;
 use super::get_only::{GetOnly, Limits};
 use super::pace::{Pace, Paces, TooSoon};
 
@@ -80,7 +79,7 @@ pub struct HttpProvider {
     pub(super) calibrations: Mutex<Calibrations>,
     /// The mode that the key's prefix or the address shows.
     pub(super) key_mode: Option<Mode>,
-    fingerprint: String,
+    fingerprint: Fingerprint,
     pub(super) client: GetOnly,
     limits: Limits,
     pace: Paces,
@@ -138,13 +137,7 @@ impl HttpProvider {
             limits.request = Duration::from_secs(timeout);
             limits.whole = limits.whole.max(limits.request.saturating_mul(2));
         }
-        let identity = format!(
-            "{base}\n{:?}\n{}\n{}",
-            adapter.headers,
-            adapter.links,
-            credentials.basic()
-        );
-        let fingerprint = hex(&Sha256::digest(identity));
+        let fingerprint = Fingerprint::new(base.as_str(), &adapter, &credentials.basic());
         let client = GetOnly::new(base, adapter.headers.clone(), credentials, limits)
             .ok_or(OpenError::NoTls(name))?;
         let pace = paces(&adapter, key_mode, limits);
@@ -187,8 +180,13 @@ impl HttpProvider {
     }
 
     /// A hash of the address, the headers, the declared links and the key. Saved state is valid only for the same one.
-    pub fn fingerprint(&self) -> &str {
-        &self.fingerprint
+    pub fn fingerprint(&self, format: KeyFormat) -> &str {
+        self.fingerprint.in_format(format)
+    }
+
+    /// Returns a text that changes only when the adapter's file or the provider's section does.
+    pub fn settings_identity(&self) -> String {
+        key_text(&self.declared.definition)
     }
 
     pub(super) fn asking<'a>(&'a self, queries: &'a [Query], adapter: &'a Adapter) -> Asking<'a> {

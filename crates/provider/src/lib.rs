@@ -27,6 +27,7 @@ mod credentials;
 pub use ::declared;
 mod events;
 mod file;
+mod fingerprint;
 mod fixed;
 mod get_only;
 mod http;

@@ -8,6 +8,7 @@ use serde_json::{Value, json};
 use super::act::call::{Answered, Word, call};
 use super::act::ready;
 use super::locked;
+use super::mapping::Mapping;
 use super::options::Server;
 use super::postgres::PgStore;
 use super::question::Question;
@@ -15,7 +16,7 @@ use super::reading::Given;
 use monitor::store_error::StoreError;
 use payments::evidence::{Class, Observed};
 use payments::ids::{OrderId, PaymentId, ProviderName, ProviderRef};
-use payments::live::{FindingKey, Matches, OpenPayments, PaymentRow, RowGroup, State};
+use payments::live::{FindingKey, KeyFormat, Matches, OpenPayments, PaymentRow, RowGroup, State};
 use payments::query::Window;
 use payments::time::Instant;
 use triage::case::OrderPaid;
@@ -35,7 +36,7 @@ struct Wanted<'c> {
 
 impl PgStore {
     /// Names this database and its mapping. A stored comparison is valid for this text only.
-    pub fn comparison_identity(&self) -> String {
+    pub fn comparison_identity(&self, format: KeyFormat) -> String {
         let place = match &self.options.server {
             Server::Address(address) => address.identity(),
             Server::Options(options) => format!(
@@ -45,8 +46,8 @@ impl PgStore {
                 options.get_database().unwrap_or_default()
             ),
         };
-        let tables = self.options.mapping.as_ref().map(|mapping| &mapping.tables);
-        format!("{place} {tables:?}")
+        let mapping = Mapping::identity(self.options.mapping.as_deref(), format);
+        format!("{place} {mapping}")
     }
 
     /// Returns the rows that the ids of these charges lead to, and the database's time.

@@ -8,6 +8,7 @@ mod catalog;
 mod columns;
 pub mod file;
 pub mod finish;
+mod identity;
 mod indexes;
 pub mod install;
 mod link;

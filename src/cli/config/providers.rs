@@ -42,6 +42,7 @@ fn one(
     read_file: &dyn Fn(&Path) -> Result<String, ConfigError>,
     others: &mut Vec<Located>,
 ) -> Option<Adapter> {
+    let overrides = section.identity();
     let built_in = section.text("adapter");
     let file = section.text("file");
     let base_url = section.parsed("base_url", |text| {
@@ -73,6 +74,7 @@ fn one(
     }
     section.close();
     let mut adapter = adapter?.named(ProviderName::new(name.get_ref()));
+    adapter.definition.push(overrides);
     if let Some(base_url) = base_url {
         adapter = adapter.at(base_url.into_inner());
     }

@@ -219,7 +219,6 @@ fn live_setup(
     let directory = state_directory(variable).map(|state| state.join("live"));
     live::Setup {
         provider: Arc::clone(provider),
-        settings: format!("{adapter:?}"),
         other_providers: names.filter(|name| *name != adapter.name).collect(),
         policy: settings.policy.clone(),
         databases,

@@ -62,7 +62,6 @@ async fn compared(
     .unwrap();
     let mut reconciler = Reconciler::new(Setup {
         provider: Arc::new(provider),
-        settings: String::new(),
         other_providers: Vec::new(),
         policy: Policy {
             compare_every: Seconds(0),

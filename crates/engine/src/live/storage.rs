@@ -5,12 +5,14 @@ use std::fs::{self, DirBuilder};
 use std::io::{self, Write as _};
 use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
+use std::sync::Arc;
 
 use super::Persistence;
 use super::databases::Databases;
 use guard::plan::hash_of;
-use payments::live::State;
+use payments::live::{KeyFormat, State};
 use provider::HttpProvider;
+use store::postgres::PgStore;
 
 #[derive(Debug, thiserror::Error)]
 enum StorageError {
@@ -20,46 +22,62 @@ enum StorageError {
     Io(PathBuf, io::Error),
 }
 
+/// Returns the key under which a provider's reconciliation state is stored. It is a hash of the
+/// provider's name and account, and of each database's address and mapping.
+pub fn storage_key<'s>(
+    format: KeyFormat,
+    provider: &HttpProvider,
+    stores: impl IntoIterator<Item = &'s Arc<PgStore>>,
+) -> String {
+    let stores = stores.into_iter();
+    let databases: Vec<String> = stores
+        .map(|store| store.comparison_identity(format))
+        .collect();
+    let mut parts = vec![provider.name().as_str(), provider.fingerprint(format)];
+    parts.extend(databases.iter().map(String::as_str));
+    hash_of(&parts).to_string()
+}
+
 /// Saves and loads the state of live reconciliation.
 pub struct Storage {
     persistence: Persistence,
-    /// The storage key: a hash of the databases, their mappings, and the provider's address and API
-    /// key.
     key: String,
+    /// The key of release 0.2.0, which is read until a state has been stored under `key`.
+    earlier_key: String,
     last_error: Option<StorageError>,
 }
 
 impl Storage {
     pub fn new(persistence: Persistence, provider: &HttpProvider, databases: &Databases) -> Self {
-        let mut parts = vec![
-            provider.name().to_string(),
-            provider.fingerprint().to_owned(),
-        ];
-        parts.extend(databases.stores().map(|store| store.comparison_identity()));
-        let parts: Vec<&str> = parts.iter().map(String::as_str).collect();
         Self {
             persistence,
-            key: hash_of(&parts).to_string(),
+            key: storage_key(KeyFormat::V2, provider, databases.stores()),
+            earlier_key: storage_key(KeyFormat::V1, provider, databases.stores()),
             last_error: None,
         }
     }
 
-    fn file_name(&self) -> String {
-        format!("{}.json", self.key)
+    /// Loads every readable copy of the reconciliation state from the databases and the local
+    /// file, oldest first. Another user or machine may have stored a newer copy.
+    pub async fn load(&self, databases: &mut Databases) -> Vec<State> {
+        let mut copies = self.load_key(&self.key, databases).await;
+        if copies.is_empty() {
+            copies = self.load_key(&self.earlier_key, databases).await;
+        }
+        copies.sort_by_key(State::last_round);
+        copies
     }
 
-    /// Loads every readable copy of the reconciliation state, from the databases and the local
-    /// file. Another user or machine may have stored a newer copy.
-    pub async fn load(&self, databases: &mut Databases) -> Vec<State> {
+    async fn load_key(&self, key: &str, databases: &mut Databases) -> Vec<State> {
         let Persistence::Stored { directory } = &self.persistence else {
             return Vec::new();
         };
         let in_file = directory
             .as_ref()
-            .and_then(|directory| fs::read(directory.join(self.file_name())).ok())
+            .and_then(|directory| fs::read(directory.join(file_name(key))).ok())
             .and_then(|bytes| serde_json::from_slice(&bytes).ok());
         let in_databases = databases.ask(|store| {
-            let key = self.key.clone();
+            let key = key.to_owned();
             async move { Ok(store.live_state(&key).await.ok().flatten()) }
         });
         let in_databases = in_databases.await.into_iter().flatten().flatten();
@@ -80,7 +98,7 @@ impl Storage {
             .as_ref()
             .ok_or(StorageError::NoDirectory)
             .and_then(|directory| {
-                write(directory, &self.file_name(), state)
+                write(directory, &file_name(&self.key), state)
                     .map_err(|error| StorageError::Io(directory.clone(), error))
             });
         self.last_error = written.err();
@@ -96,6 +114,10 @@ impl Storage {
              directory that you can write to"
         ))
     }
+}
+
+fn file_name(key: &str) -> String {
+    format!("{key}.json")
 }
 
 /// Replaces the state file atomically, so that another run never reads a partial file. Only the

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use super::key_text;
 use crate::links::LinkFields;
 
 /// Patterns by field name, such as `metadata.app`. A pattern is a value, or the beginning of one followed by `*`.
@@ -19,6 +20,14 @@ pub struct ChargeFilter {
 }
 
 impl ChargeFilter {
+    /// Returns a text that changes only when the filter does.
+    pub fn identity(&self) -> String {
+        key_text([&self.only, &self.except].map(|patterns| {
+            let fields = patterns.iter();
+            key_text(fields.flat_map(|(field, values)| [field.clone(), key_text(values)]))
+        }))
+    }
+
     pub fn accepts(&self, fields: &LinkFields) -> bool {
         let matches = |(field, patterns): (&String, &Vec<String>)| {
             fields.get(field).is_some_and(|value| {

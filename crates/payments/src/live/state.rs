@@ -177,6 +177,11 @@ impl State {
         }
     }
 
+    /// Returns the time at which the last round began.
+    pub fn last_round(&self) -> Option<Instant> {
+        self.round_at
+    }
+
     pub fn phase(&self) -> &Phase {
         &self.phase
     }

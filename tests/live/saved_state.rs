@@ -1,0 +1,100 @@
+//! The saved state of live reconciliation is found and read by every later release.
+
+use std::path::Path;
+use std::sync::Arc;
+
+use serde_json::Value;
+use sqlx::postgres::PgConnectOptions;
+
+use engine::live::{Persistence, Reconciler, storage_key};
+use payments::live::{KeyFormat, State};
+use provider::{HttpProvider, Limits};
+use store::options::StoreOptions;
+use store::postgres::PgStore;
+use unstuck::cli::config;
+
+use super::{HOUR, Shop, found, setup};
+
+/// A configuration with every way to write a role. Its line numbers are part of the first format.
+const CONFIGURATION: &str = include_str!("../fixtures/live_state/unstuck.toml");
+
+/// Returns the provider and the database of a configuration, without connecting to either.
+fn open(configuration: &str) -> (HttpProvider, Arc<PgStore>) {
+    let read = config::read(
+        Path::new("unstuck.toml"),
+        configuration,
+        &|_| unreachable!(),
+    );
+    let mut config = read.unwrap();
+    let secret = |_: &str| Some("rk_test_1".to_owned());
+    let provider = HttpProvider::open(config.providers.remove(0), &secret, Limits::default());
+    let server = PgConnectOptions::new().host("127.0.0.1").port(55_432);
+    let mut options = StoreOptions::new(server.database("shop"));
+    options.mapping = Some(Arc::new(config.schemas.remove(0)));
+    (provider.unwrap(), Arc::new(PgStore::new(options)))
+}
+
+fn key(format: KeyFormat, configuration: &str) -> String {
+    let (provider, store) = open(configuration);
+    storage_key(format, &provider, [&store])
+}
+
+/// The first value is the name of the file that release 0.2.0 wrote for this configuration.
+#[tokio::test]
+async fn the_keys_never_change() {
+    assert_eq!(
+        [KeyFormat::V1, KeyFormat::V2].map(|format| key(format, CONFIGURATION)),
+        ["8d4e0b67cdbb6a8d2e1a06988f6539863e7a14d0e67e8217af483aa402d0b882", "GOLD2"]
+    );
+}
+
+#[tokio::test]
+async fn the_key_and_the_settings_follow_values_and_not_layout() {
+    let identity = |text: &str| (key(KeyFormat::V2, text), open(text).0.settings_identity());
+    let (key, settings) = identity(CONFIGURATION);
+    let commented = CONFIGURATION.replace("]\n", "]\n# A comment.\n");
+    assert_eq!(identity(&commented), (key.clone(), settings.clone()));
+    for (old, new) in [("55433", "55434"), ("north", "south"), ("paid", "sold")] {
+        assert_ne!(identity(&CONFIGURATION.replace(old, new)).0, key, "{old}");
+    }
+    let slower = identity(&CONFIGURATION.replace("links =", "settle = '9m'\nlinks ="));
+    assert_eq!(slower.0, key);
+    assert_ne!(slower.1, settings);
+}
+
+#[test]
+fn a_released_state_is_read_whole() {
+    let stored = include_str!("../fixtures/live_state/format-1.json");
+    let state: State = serde_json::from_str(stored).unwrap();
+    assert_eq!(
+        serde_json::to_value(state).unwrap(),
+        serde_json::from_str::<Value>(stored).unwrap()
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_finding_under_the_earlier_key_moves_to_the_current_one() {
+    let shop = Shop::open().await;
+    shop.stripe.pay("77", None, HOUR);
+    let directory = tempfile::tempdir().unwrap();
+    let stored = || {
+        let mut setup = setup(&shop.stripe, vec![("shop".to_owned(), shop.store())]);
+        setup.persistence = Persistence::Stored {
+            directory: Some(directory.path().to_owned()),
+        };
+        setup
+    };
+    let [earlier, current] = [KeyFormat::V1, KeyFormat::V2].map(|format| {
+        let key = storage_key(format, &stored().provider, [&shop.store()]);
+        directory.path().join(format!("{key}.json"))
+    });
+    let findings = found(&mut Reconciler::new(stored()), 0).await;
+    assert_eq!(findings.len(), 1);
+    std::fs::rename(&current, &earlier).unwrap();
+
+    // A week later the charge has left the window, so only the saved state knows of it.
+    let week = 7 * 86_400;
+    assert_eq!(found(&mut Reconciler::new(stored()), week).await, findings);
+    std::fs::remove_file(earlier).unwrap();
+    assert_eq!(found(&mut Reconciler::new(stored()), week).await, findings);
+}
