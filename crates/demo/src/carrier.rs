@@ -27,7 +27,7 @@ pub struct Carrier {
     _server: Task,
 }
 
-/// What scripts and tests may do with a running carrier. Cheap to clone.
+/// A handle with which incidents and tests control a running carrier. Cheap to clone.
 #[derive(Debug, Clone, Default)]
 pub struct CarrierControl(Arc<Locked<Inside>>);
 
@@ -40,7 +40,7 @@ struct Inside {
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Parcel {
-    /// `shp_…`
+    /// The carrier's shipment id, `shp_…`.
     pub id: String,
     pub order: String,
 }
@@ -72,12 +72,12 @@ impl Carrier {
 }
 
 impl CarrierControl {
-    /// Whether it answers from now on.
+    /// Sets whether the carrier responds to later requests.
     pub fn set_reach(&self, reach: Reach) {
         self.0.with(|state| state.reach = reach);
     }
 
-    /// The parcels of an order. More than one is a parcel too many.
+    /// Returns the parcels of an order. More than one means that the order was shipped twice.
     pub fn parcels(&self, order: &str) -> Vec<Parcel> {
         self.0.with(|state| {
             state
@@ -89,7 +89,7 @@ impl CarrierControl {
         })
     }
 
-    /// How often it was asked to ship, served or not.
+    /// Counts the shipment requests, including those that were not served.
     pub fn asked(&self) -> usize {
         self.0.with(|state| state.asked)
     }

@@ -13,15 +13,15 @@ use super::{LabError, http};
 /// How long a client waits for an answer.
 const PATIENCE: Duration = Duration::from_secs(30);
 
-/// What a client was told.
+/// The result of a client's request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Told {
-    /// The HTTP status, and when to come back, if that was said.
+    /// A response, with its HTTP status and its `Retry-After` delay, if any.
     Answer {
         code: u16,
         retry_after: Option<Duration>,
     },
-    /// The connection broke, or there was none.
+    /// The request got no response, because the connection failed or timed out.
     Nothing,
 }
 
@@ -51,7 +51,7 @@ impl Clients {
         })
     }
 
-    /// One HTTP attempt at one pod.
+    /// Sends one payment request to one pod.
     pub(super) async fn pay(&self, pod: usize, purchase: &Purchase) -> Told {
         let Some(url) = self.url(pod) else {
             return Told::Nothing;
@@ -69,7 +69,7 @@ impl Clients {
         told(request).await
     }
 
-    /// Begins a checkout, or asks for the same one again: its id is the client's key.
+    /// Starts a checkout, or repeats the request for it. The idempotency key is the checkout's id.
     pub(super) async fn check_out(&self, pod: usize, purchase: &Purchase) -> Told {
         let Some(url) = self.url(pod) else {
             return Told::Nothing;
@@ -86,7 +86,7 @@ impl Clients {
         told(request).await
     }
 
-    /// The key that attempt `nth` carries, the first being 0, for an intent whose key is `made`.
+    /// Returns the idempotency key for attempt `nth`, counted from 0. `made` is the original key.
     pub(super) fn key(&self, made: &str, nth: usize) -> String {
         self.conduct.client_key(made, nth)
     }
@@ -116,7 +116,8 @@ async fn told(request: reqwest::RequestBuilder) -> Told {
 }
 
 impl Clients {
-    /// Retries, with the same key if it is a good client, at the next pod each time, until the answer is final or `tries` are used up.
+    /// Sends the payment to each pod in turn, until the response is final or `tries` are used up. A
+    /// client without flaws uses the same key each time.
     pub(super) async fn insist(&self, first_pod: usize, purchase: &Purchase, tries: usize) -> Told {
         let mut told = Told::Nothing;
         for attempt in 0..tries {

@@ -51,7 +51,7 @@ impl Cluster {
     /// Finds or starts a server and waits until a connection succeeds.
     ///
     /// # Errors
-    /// [`ClusterError::NoServer`] when there is no program of any kind; its text is for the operator.
+    /// [`ClusterError::NoServer`] if PostgreSQL is not found. Its message is meant for the user.
     pub async fn start(options: ClusterOptions) -> Result<Self, ClusterError> {
         if let Some(url) = &options.server_url {
             return Self::on_server(options::parse_server_url(url)?).await;
@@ -84,21 +84,23 @@ impl Cluster {
         &self.source
     }
 
-    /// How a superuser connects to the maintenance database. For making databases, not for working in.
+    /// Returns the superuser's connection options for the maintenance database. Use them only to
+    /// create databases.
     pub fn admin_options(&self) -> PgConnectOptions {
         self.maintenance.clone()
     }
 
-    /// A new, empty, marked database; `purpose` is only for people who look at the server.
+    /// Creates an empty database with this process's marker. `purpose` only goes into the
+    /// database's comment.
     pub async fn create_database(&self, purpose: &str) -> Result<LabDatabase, ClusterError> {
         LabDatabase::create(&self.maintenance, purpose, None).await
     }
 
-    /// A new, marked database with everything that is in `template`, to which nobody may be connected.
-    /// Logins and rights on the database itself are not copied.
+    /// Copies `template`, which must have no open connections, and marks the copy. Logins and
+    /// privileges on the database itself are not copied.
     ///
     /// # Errors
-    /// Whatever the server says, for instance that somebody is connected to the template.
+    /// Returns the server's error, for instance if the template has an open connection.
     pub async fn copy_database(
         &self,
         template: &LabDatabase,
@@ -112,7 +114,7 @@ impl Cluster {
         self.running.as_ref().map(Running::loopback)
     }
 
-    /// The cluster's directory, when it is ours.
+    /// Returns the cluster's directory, if this process started the server.
     pub fn directory(&self) -> Option<PathBuf> {
         self.running
             .as_ref()
@@ -125,7 +127,7 @@ impl Cluster {
         Ok(self.ours()?.log())
     }
 
-    /// `kill -9` of the server: no shutdown, connections cut, what was not committed lost.
+    /// Kills the server with SIGKILL. Connections are cut and uncommitted work is lost.
     pub fn kill9(&self) -> Result<(), ClusterError> {
         self.ours()?.server().kill9();
         Ok(())
@@ -139,7 +141,8 @@ impl Cluster {
         self.ours()?.restart().await
     }
 
-    /// Freezes the server and all its backends (SIGSTOP): connections stay open and say nothing.
+    /// Freezes the server and all its backends with SIGSTOP. Connections stay open but get no
+    /// response.
     pub async fn pause(&self) -> Result<(), ClusterError> {
         self.ours()?.pause().await
     }
@@ -150,8 +153,8 @@ impl Cluster {
         Ok(())
     }
 
-    /// Goes away the way a killed process does: nothing is stopped here, only the supervisor's pipe
-    /// closes. Returns when the supervisor is done.
+    /// Simulates this process being killed: closes the supervisor's pipe without stopping anything,
+    /// and waits for the supervisor to clean up.
     pub fn abandon(mut self) -> Result<(), ClusterError> {
         self.running.take().ok_or(ClusterError::NotOurs)?.abandon();
         Ok(())

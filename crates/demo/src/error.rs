@@ -5,7 +5,7 @@ use super::cluster::ClusterError;
 /// A part of the demo is missing or has failed.
 #[derive(Debug, thiserror::Error)]
 pub enum LabError {
-    /// No server, or not ours.
+    /// The temporary server is unavailable, or does not belong to the demo.
     #[error(transparent)]
     Cluster(#[from] ClusterError),
     /// The demo's database returned an error.
@@ -14,10 +14,10 @@ pub enum LabError {
     /// An HTTP request between parts of the demo failed.
     #[error("an HTTP request inside the demo failed: {0}")]
     Http(#[from] reqwest::Error),
-    /// A listener or a runtime could not be had.
+    /// A listener or a runtime could not be created.
     #[error("the demo cannot listen on a loopback port: {0}")]
     Listen(#[from] std::io::Error),
-    /// An incident did not come about as written.
+    /// A step of an incident did not have its expected result.
     #[error("the demo could not set up the incident: {0}")]
     Story(String),
     /// There is no incident of that name.

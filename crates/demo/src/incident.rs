@@ -31,7 +31,7 @@ use super::system::System;
 pub use ending::{Ended, Ending};
 pub(super) use stage::Stage;
 
-/// Every incident there is. The first one is told when none is asked for.
+/// All incidents. The first is the default.
 pub const ALL: &[&Incident] = &[
     &oom_kill::INCIDENT,
     &slow_provider::INCIDENT,
@@ -52,33 +52,33 @@ pub const ALL: &[&Incident] = &[
 
 #[derive(Debug)]
 pub struct Incident {
-    /// What `unstuck demo NAME` calls it.
+    /// The `NAME` in `unstuck demo NAME`.
     pub name: &'static str,
     pub sentence: &'static str,
     /// What must be seen on the console.
     pub must_see: &'static [&'static str],
     pub should_do: &'static [&'static str],
     pub must_not: &'static [&'static str],
-    /// What is true at the end when it was handled well.
+    /// The conditions that hold once the incident has been handled correctly.
     pub ends_well: &'static [Ending],
     pub(super) setting: Setting,
-    /// Tells it; done when what must be seen can be seen.
+    /// Stages the incident, and returns once its symptoms are visible.
     pub(super) tell: for<'a> fn(&'a Stage) -> BoxFuture<'a, Result<Story, LabError>>,
 }
 
-/// What the world of an incident is like.
+/// The configuration of the demo for one incident.
 #[derive(Debug, Clone, Copy)]
 pub(super) struct Setting {
     /// Whether the service recovers by itself.
     pub(super) recoverer: Recoverer,
     /// What the service, its jobs and its clients do wrong.
     pub(super) flaws: &'static [Flaw],
-    /// What there is beside payments.
+    /// The optional systems that run in addition to payments.
     pub(super) systems: &'static [System],
 }
 
 impl Setting {
-    /// Payments alone, and a service that does everything right.
+    /// A service without flaws and without optional systems.
     pub(super) const SOUND: Self = Self {
         recoverer: Recoverer::On,
         flaws: &[],
@@ -100,7 +100,7 @@ pub fn markdown() -> String {
 /// The incident of that name.
 ///
 /// # Errors
-/// [`LabError::NoSuchIncident`], which lists those there are.
+/// [`LabError::NoSuchIncident`], which lists the valid names.
 pub fn find(name: &str) -> Result<&'static Incident, LabError> {
     ALL.iter()
         .copied()
@@ -111,39 +111,39 @@ pub fn find(name: &str) -> Result<&'static Incident, LabError> {
         })
 }
 
-/// What an incident left behind, for whoever checks what the console makes of it.
+/// The records that an incident produced. Tests compare them with what the console shows.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Story {
-    /// The records it is about, the oldest first; in most stories they are stuck.
+    /// The affected records, oldest first. In most incidents they are stuck.
     pub records: Vec<StuckRecord>,
 }
 
-/// One record and the truth about it.
+/// An affected record and its actual outcome at the provider.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct StuckRecord {
     /// Scope of the key.
     pub scope: String,
     pub key: String,
     pub order: String,
-    /// Minor units.
+    /// The amount in minor units.
     pub amount: i64,
     pub currency: &'static str,
-    /// What the provider has.
+    /// The actual outcome at the provider.
     pub truth: Truth,
 }
 
-/// What the provider has for a record.
+/// The actual outcome of a payment at the provider.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Truth {
     /// One charge succeeded. Mark the payment as paid if the database does not show it.
     Charged,
     /// Two charges succeeded, and one has to be refunded.
     ChargedTwice,
-    /// One charge that failed for good: finish as failed.
+    /// The only charge was declined for good. Mark the payment as failed.
     Declined,
-    /// One charge that is not final: wait.
+    /// The only charge is not final yet, so the operator has to wait.
     Open,
-    /// Nothing: the call never arrived.
+    /// There is no charge, because the request never reached the provider.
     Absent,
 }
 

@@ -10,7 +10,8 @@ impl<T> Locked<T> {
         Self(Mutex::new(value))
     }
 
-    /// Works on the value while nobody else does. After a panic in here the next one finds it as it was left.
+    /// Runs `work` while holding the lock. A poisoned lock is ignored, so after a panic the next
+    /// caller sees the value as it was left.
     pub(crate) fn with<R>(&self, work: impl FnOnce(&mut T) -> R) -> R {
         work(&mut self.0.lock().unwrap_or_else(PoisonError::into_inner))
     }

@@ -2,14 +2,14 @@
 
 use fastrand::Rng;
 
-/// A client's wish to be paid, with the key it keeps for every retry.
+/// A payment that a client requests, with the idempotency key that it uses for every retry.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Purchase {
     pub scope: String,
     pub key: String,
     pub order: String,
     pub customer: String,
-    /// Minor units.
+    /// The amount in minor units.
     pub amount: i64,
     pub currency: &'static str,
 }
@@ -42,7 +42,7 @@ impl Shop {
         }
     }
 
-    /// Minor units of a plausible basket.
+    /// Generates a realistic order total in minor units.
     fn amount(self, rng: &mut Rng) -> i64 {
         match self {
             Self::Europe | Self::Partner => rng.i64(19..250) * 100 - 5,
@@ -52,7 +52,7 @@ impl Shop {
     }
 }
 
-/// Orders of the incident begin here, those of the background traffic far above.
+/// The first order numbers of an incident and of the background traffic. They are far apart.
 const STORY_ORDERS: u64 = 88_213;
 const TRAFFIC_ORDERS: u64 = 91_000;
 
@@ -65,7 +65,8 @@ pub(super) fn story(seed: u64, nth: u64, shop: Shop) -> Purchase {
     )
 }
 
-/// The nth purchase of the background traffic, and dice for what its client does.
+/// Returns the nth purchase of the background traffic, and a random generator for its client's
+/// behaviour.
 pub(super) fn traffic(seed: u64, nth: u64) -> (Purchase, Rng) {
     let order = TRAFFIC_ORDERS + nth;
     let mut rng = dice(seed, order ^ 0x7aff);
@@ -93,12 +94,13 @@ fn dice(seed: u64, salt: u64) -> Rng {
     Rng::with_seed(seed.wrapping_mul(0x9e37_79b9_7f4a_7c15).wrapping_add(salt))
 }
 
-/// `7Q4K-91DM-X2PZ`: no letters that look like digits, so that it can be read out on the phone.
+/// Generates a key such as `7Q4K-91DM-X2PZ`. It avoids letters that look like digits, so that it
+/// can be read out on the phone.
 fn key(rng: &mut Rng) -> String {
     [word(rng, 4), word(rng, 4), word(rng, 4)].join("-")
 }
 
-/// The key of a client that makes a new one for every attempt: the nth after `key`.
+/// Derives the nth replacement for `key`, for a client that makes a new key for every attempt.
 pub(super) fn another_key(key: &str, nth: usize) -> String {
     let salt = key.bytes().fold(0_u64, |sum, byte| {
         sum.wrapping_mul(31).wrapping_add(u64::from(byte))

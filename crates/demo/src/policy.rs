@@ -6,8 +6,8 @@
 use payments::policy::{Policy, ProviderTerms, RulePolicy};
 use payments::time::Seconds;
 
-/// What `unstuck.set_limit` is told in a world: names and seconds. A gap is a little shorter than the policy's,
-/// because look-ups take unequal times.
+/// The limits that the demo passes to `unstuck.set_limit`, in seconds. The gap is slightly shorter
+/// than the policy's, because look-ups vary in duration.
 pub(super) const DATABASE_LIMITS: [(&str, i64); 3] = [
     ("absence_gap_s", 4),
     ("absence_gap_max_s", 600),

@@ -36,12 +36,13 @@ pub use features::{Keys, Lookup, ProviderFeatures, Settles};
 pub use notice::{Delivery, Notice, Sequence};
 pub use response_mode::{Answer, ChargeScript, Reach, ResponseMode};
 
-/// How the provider signed the body of a webhook so many seconds ago: the value of `lab-signature`.
+/// Returns the `lab-signature` header for a webhook body that was signed `seconds_ago`.
 pub fn signature(seconds_ago: i64, body: &[u8]) -> String {
     sign::sign(sign::SECRET, clock::now().timestamp() - seconds_ago, body)
 }
 
-/// What the handlers, scripts and tests share. Each part stands in the file of its type, with what can be done to it.
+/// The state that handlers, incidents and tests share. The operations on each part are in the file
+/// that defines its type.
 #[derive(Debug)]
 struct Shared {
     habits: ProviderFeatures,
@@ -62,7 +63,7 @@ pub struct LabProvider {
     _server: Task,
 }
 
-/// What scripts and tests may do with a running provider. Cheap to clone.
+/// A handle with which incidents and tests control a running provider. Cheap to clone.
 #[derive(Debug, Clone)]
 pub struct ProviderControl(Arc<Shared>);
 
@@ -72,7 +73,7 @@ impl LabProvider {
         Self::start_as(ProviderFeatures::default(), seed).await
     }
 
-    /// The same, of another kind.
+    /// Starts a provider with the given features.
     pub async fn start_as(habits: ProviderFeatures, seed: u64) -> Result<Self, LabError> {
         let desk = ProviderControl(Arc::new(Shared {
             habits,

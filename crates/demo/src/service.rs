@@ -62,11 +62,11 @@ pub struct Service {
 }
 
 impl Service {
-    /// Creates the tables and indexes, those of the reference profile. Only the correct service has the database refuse
-    /// a second succeeded payment of an order.
+    /// Creates the tables and indexes of the reference schema. Only the correct service gets the
+    /// unique index that refuses a second succeeded payment for an order.
     ///
     /// # Errors
-    /// Whatever the server says, for instance that they are there already.
+    /// Returns the server's error, for instance if the tables already exist.
     pub async fn create_schema(
         database: &PgConnectOptions,
         conduct: ServiceBehaviour,
@@ -76,8 +76,8 @@ impl Service {
         Ok(connection.close().await?)
     }
 
-    /// A login for the recoverer: what its work needs in the service's tables, and `unstuck_recoverer`. Schema
-    /// `unstuck` must be installed.
+    /// Creates the recoverer's login, with the role `unstuck_recoverer` and the privileges that it
+    /// needs on the service's tables. Schema `unstuck` must be installed.
     pub async fn recoverer_login(database: &mut LabDatabase) -> Result<PgConnectOptions, LabError> {
         let login = database
             .create_login("recoverer", &["unstuck_recoverer"])
@@ -90,7 +90,7 @@ impl Service {
         Ok(database.login_options(&login))
     }
 
-    /// Starts the pods and what runs beside them. `provider` is a base URL.
+    /// Starts the pods, the recoverer and the background jobs. `provider` is a base URL.
     pub async fn start(
         database: &PgConnectOptions,
         provider: &str,
@@ -131,7 +131,7 @@ impl Service {
         self.pods.iter().map(Pod::url).collect()
     }
 
-    /// Where a provider sends its webhooks: every pod takes them.
+    /// Returns the webhook URL of each pod.
     pub fn webhook_urls(&self) -> Vec<String> {
         self.pods
             .iter()
@@ -139,12 +139,13 @@ impl Service {
             .collect()
     }
 
-    /// A pod by its place.
+    /// Returns the pod at index `nth`.
     pub fn pod(&self, nth: usize) -> Option<&Pod> {
         self.pods.get(nth)
     }
 
-    /// Kills a pod as the kernel does when memory runs out: no goodbye, everything in flight is gone.
+    /// Kills a pod without a shutdown, like an out-of-memory kill. Its requests in progress are
+    /// lost.
     pub fn kill_pod(&mut self, nth: usize) {
         if let Some(pod) = self.pods.get_mut(nth) {
             pod.kill();
@@ -159,32 +160,32 @@ impl Service {
         }
     }
 
-    /// Kills the recoverer: no goodbye, whatever it held stays held until the lease is over.
+    /// Kills the recoverer without a shutdown. Its leases stay in place until they expire.
     pub fn kill_recoverer(&mut self) {
         self.recovering.clear();
     }
 
-    /// Starts the recoverer again, knowing nothing.
+    /// Restarts the recoverer with empty in-memory state.
     pub fn revive_recoverer(&mut self) {
         self.recovering = self.recoverer.tasks();
     }
 
-    /// One look of the recoverer at one record, now, as a round of its sweep would; also while the sweep is off.
+    /// Runs the recoverer on one record now, even if its periodic pass is turned off.
     pub async fn recover(&self, id: &RecordId) -> Result<Recovered, LabError> {
         Ok(self.recoverer.recover(id).await?)
     }
 
-    /// Where pods, jobs and the recoverer can be told to hang.
+    /// Returns the handle that makes pods, jobs and the recoverer hang at chosen points.
     pub fn stalls(&self) -> Stalls {
         self.stalls.clone()
     }
 
-    /// The jobs, for single passes.
+    /// Returns the handle that runs single passes of the background jobs.
     pub fn jobs(&self) -> Jobs {
         self.jobs.clone()
     }
 
-    /// Notes something that happened to the service: `deploy`, `sweeper`, `recoverer` or `config`.
+    /// Records a service event. `kind` is `deploy`, `sweeper`, `recoverer` or `config`.
     pub async fn event(&self, kind: &str, what: &str, who: &str) -> Result<(), LabError> {
         Ok(self.jobs.records().event(kind, what, who, None).await?)
     }

@@ -8,23 +8,24 @@ use sha2::Sha256;
 
 use payments::text::hex;
 
-/// The header that carries it.
+/// The name of the signature header.
 pub(super) const HEADER: &str = "lab-signature";
 /// The secret that the demo's provider and service share. It protects no real money.
 pub(super) const SECRET: &str = "whsec_lab_only_for_practice";
-/// How far the time in a signature may be from ours, seconds: an old message that is sent again is refused.
+/// The maximum difference in seconds between a signature's time and ours. It prevents replays of
+/// old messages.
 pub(super) const TOLERANCE: i64 = 300;
 
-/// What a signature is worth.
+/// The result of verifying a signature.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Verdict {
-    /// Made with our secret, over these bytes, just now.
+    /// The signature matches the secret and the body, and is recent.
     Good,
     /// No header, or one that cannot be read.
     Missing,
-    /// Made with our secret, but too long ago or too far ahead.
+    /// The signature matches, but its time is too far in the past or the future.
     Stale,
-    /// Of other bytes, or made with another secret.
+    /// The signature does not match the body or the secret.
     Forged,
 }
 
@@ -58,7 +59,7 @@ pub(super) fn verify(secret: &str, header: Option<&str>, body: &[u8], now: i64) 
 }
 
 fn mac(secret: &str, at: i64, body: &[u8]) -> String {
-    // A key of any length will do, so there is always a code.
+    // HMAC accepts keys of any length, so this cannot fail.
     let mac = Hmac::<Sha256>::new_from_slice(secret.as_bytes()).into_iter();
     mac.map(|mac| {
         hex(&mac
@@ -70,7 +71,7 @@ fn mac(secret: &str, at: i64, body: &[u8]) -> String {
     .collect()
 }
 
-/// In the same time wherever they differ: how long it takes tells nobody how much was right.
+/// Compares in constant time, so that the duration does not reveal how many bytes match.
 fn same(a: &[u8], b: &[u8]) -> bool {
     a.len() == b.len() && a.iter().zip(b).fold(0, |differ, (a, b)| differ | (a ^ b)) == 0
 }

@@ -8,18 +8,18 @@ use super::carrier::{Carrier, CarrierControl};
 use super::provider::{ProviderFeatures, Settles};
 use super::service::{Job, ServiceOptions};
 
-/// What the warehouse of a world has.
+/// The only product in the demo's warehouse.
 pub(super) const SKU: &str = "tea";
 const STOCK: i32 = 1_000_000;
-/// How often the provider of a world closes a settlement report.
+/// The interval at which the demo's provider closes a settlement report.
 const SETTLES: std::time::Duration = std::time::Duration::from_secs(20);
 
-/// A system beside the payments. Each is real: it runs on the database and over HTTP.
+/// An optional part of the demo. Each uses the real database and real HTTP requests.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum System {
-    /// The provider tells what happened, signed; an inbox applies it once.
+    /// The provider sends signed webhooks, and an inbox applies each event once.
     Webhooks,
-    /// Checkouts: reserve, capture, ship; and some of the traffic is checkouts.
+    /// Checkout sagas that reserve, capture and ship. Part of the background traffic uses them.
     Checkouts,
     /// The provider issues settlement reports, and the service reconciles against them.
     Settlement,
@@ -38,7 +38,7 @@ impl System {
     }
 }
 
-/// What stands around the service for the systems that were asked for; dropping it closes it.
+/// The enabled systems and the external services that they need. Dropping it stops those services.
 #[derive(Debug)]
 pub(super) struct Surroundings {
     systems: Vec<System>,
@@ -65,7 +65,7 @@ impl Surroundings {
         self.systems.contains(&system)
     }
 
-    /// A provider of that kind, as these systems need it.
+    /// Adjusts the provider's features to what the enabled systems need.
     pub(super) fn habits(&self, kind: ProviderFeatures) -> ProviderFeatures {
         let settles = if self.has(System::Settlement) {
             Settles::Every(SETTLES)
@@ -75,7 +75,7 @@ impl Surroundings {
         ProviderFeatures { settles, ..kind }
     }
 
-    /// The service, with the jobs and the neighbours of these systems.
+    /// Adds the enabled systems' jobs and the carrier's URL to the service's options.
     pub(super) fn served_by(&self, mut options: ServiceOptions) -> ServiceOptions {
         options
             .jobs

@@ -2,7 +2,7 @@
 
 use tokio::task::JoinHandle;
 
-/// Dropping it stops the task at whatever it waits for.
+/// A task that is aborted at its current await when this handle is dropped.
 #[derive(Debug)]
 pub(super) struct Task(JoinHandle<()>);
 
@@ -11,7 +11,7 @@ impl Task {
         Self(tokio::spawn(work))
     }
 
-    /// Stops it and waits until it is gone.
+    /// Aborts the task and waits for it to end.
     pub(super) async fn end(mut self) {
         self.0.abort();
         (&mut self.0).await.ok();

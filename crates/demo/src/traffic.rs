@@ -13,10 +13,10 @@ use super::names;
 use super::provider::{ChargeScript, ProviderControl};
 use super::task::Task;
 
-/// A client keeps at it for longer than a lease lives, so that nothing of the background stays stuck.
+/// The attempts of each client. They outlast a lease, so that no background payment stays stuck.
 const TRIES: usize = 30;
 
-/// How much of it there is.
+/// The rate of background traffic.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum TrafficRate {
     Off,
@@ -31,7 +31,7 @@ pub(super) enum Baskets {
     Some,
 }
 
-/// One client in so many has a basket, where there are any.
+/// If checkouts are enabled, one in this many clients uses them.
 const BASKET_EVERY: u64 = 6;
 
 /// Running traffic; dropping it stops it.

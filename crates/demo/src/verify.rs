@@ -39,7 +39,7 @@ pub const ALL: &[&Row] = &[
     &killed_pod::ROW,
 ];
 
-/// Nothing a script waits for takes this long, however slow the machine.
+/// The timeout of every wait in a script. It is long enough for a slow machine.
 const LIMIT: Duration = Duration::from_mins(2);
 
 /// One row of the table.
@@ -54,12 +54,12 @@ pub struct Row {
     /// The naive column; `None` where the table has none.
     pub naive: Option<Side>,
     pub correct: Option<Side>,
-    /// What the clients do, and what is seen.
+    /// Sends the clients' requests and returns the observed results.
     pub script: for<'a> fn(&'a mut TestRun) -> BoxFuture<'a, Result<Seen, LabError>>,
 }
 
 impl Row {
-    /// One of its columns.
+    /// Returns this row's cell in the given column.
     pub fn side(&self, which: Which) -> Option<&Side> {
         match which {
             Which::Naive => self.naive.as_ref(),
@@ -73,7 +73,7 @@ impl Row {
 pub struct Side {
     /// The service it is run against.
     pub conduct: ServiceBehaviour,
-    /// What must be seen, as [`Seen`] says it.
+    /// The expected results, in the format of [`Seen`].
     pub expected: &'static [&'static str],
 }
 
@@ -90,7 +90,7 @@ pub enum Which {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Seen(pub Vec<String>);
 
-/// How a cell ended.
+/// The result of running one cell.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Ended {
     /// The table has no such cell.
@@ -104,7 +104,7 @@ pub enum Ended {
 /// Two databases on one temporary server, on which all rows run.
 #[derive(Debug)]
 pub struct TestServer {
-    /// With the unique index on succeeded payments.
+    /// The database that has the unique index on succeeded payments.
     correct: LabDatabase,
     flawed: LabDatabase,
     runs: AtomicU32,
@@ -139,7 +139,7 @@ impl TestServer {
         }
     }
 
-    /// Runs a row's script against a service of that conduct, whatever the table says of it.
+    /// Runs a row's script against a service with the given flaws, without checking the results.
     pub async fn see(&self, row: &Row, conduct: ServiceBehaviour) -> Result<Seen, LabError> {
         let database = if conduct == ServiceBehaviour::CORRECT {
             &self.correct

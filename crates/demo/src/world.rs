@@ -33,12 +33,12 @@ pub use join::{JoinError, JoinInfo, SecondOperator};
 pub use login::ConsoleLogin;
 pub use options::{ENVIRONMENT, ENVIRONMENT_KIND, WorldOptions};
 
-/// How the telling of the incident stands.
+/// The result of staging the incident, or `None` while that is in progress.
 type Telling = Option<Result<Story, Arc<LabError>>>;
 
 #[derive(Debug)]
 pub struct World {
-    // In the order they end: nobody may find the thing it talks to gone.
+    // Fields are dropped in this order, so that each part stops before the parts that it uses.
     telling: Task,
     traffic: Traffic,
     told: watch::Receiver<Telling>,
@@ -68,7 +68,7 @@ impl World {
         Ok(world)
     }
 
-    /// Starts a world on a server somebody else looks after.
+    /// Starts a demo on a server that the caller owns.
     pub async fn start_in(cluster: &Cluster, options: WorldOptions) -> Result<Self, LabError> {
         let mut database = cluster.create_database("a world").await?;
         let owner = database.admin_options();
@@ -129,10 +129,11 @@ impl World {
         })
     }
 
-    /// Waits until the incident's records are stuck, and says which they are. Without an incident: nothing, at once.
+    /// Waits until the incident is staged, and returns its records. Without an incident, it returns
+    /// no records at once.
     ///
     /// # Errors
-    /// [`LabError::Story`] when the incident did not come about as written.
+    /// [`LabError::Story`] if the incident could not be staged.
     pub async fn story(&self) -> Result<Story, LabError> {
         let mut told = self.told.clone();
         let ended = || LabError::Story("the demo stopped before it was ready".to_owned());
@@ -144,7 +145,7 @@ impl World {
         }
     }
 
-    /// Tells another incident in this world. The service keeps the flaws that it was started with.
+    /// Stages another incident in this demo. The service keeps the flaws that it was started with.
     pub async fn tell_also(&self, incident: &Incident, seed: u64) -> Result<Story, LabError> {
         (incident.tell)(&Stage {
             seed,
@@ -157,7 +158,7 @@ impl World {
         &self.stage.service
     }
 
-    /// Which records are stuck, when that is known by now: never waits.
+    /// Returns the incident's records if it has been staged, without waiting.
     pub fn told(&self) -> Option<Story> {
         match &*self.told.borrow() {
             Some(Ok(story)) => Some(story.clone()),
@@ -165,7 +166,8 @@ impl World {
         }
     }
 
-    /// What has to be true when the incident was handled well, and whether it is so by now. Without an incident: nothing.
+    /// Checks each condition that must hold once the incident is handled. The list is empty without
+    /// an incident.
     pub async fn endings(&self) -> Result<Vec<(Ending, Ended)>, LabError> {
         let (story, provider) = (self.story().await?, self.provider());
         let mut connection = self.admin_options().connect().await?;
@@ -184,12 +186,12 @@ impl World {
         Ok(found)
     }
 
-    /// How the console connects: a login that is an operator and nothing else.
+    /// The connection options of the operator's console. Its database user is only an operator.
     pub fn console_options(&self) -> PgConnectOptions {
         self.login.options()
     }
 
-    /// The same as a URL, for a console in a process of its own. Contains the password.
+    /// The operator's database URL, for a console in a separate process. It contains the password.
     pub fn console_url(&self) -> String {
         self.login.url()
     }
@@ -199,12 +201,13 @@ impl World {
         self.approver.options()
     }
 
-    /// The same as a URL, for a console in a process of its own. Contains the password.
+    /// The approver's database URL, for a console in a separate process. It contains the password.
     pub fn approver_url(&self) -> String {
         self.approver.url()
     }
 
-    /// Lets somebody sit down beside `first`, with the approver's login, from a console in a process of its own.
+    /// Writes the file through which a second console joins as the approver. `first` is the first
+    /// operator's name.
     pub fn second_seat(&self, first: &str) -> Result<SecondOperator, LabError> {
         let seat = JoinInfo {
             database: SecretString::from(self.approver_url()),
@@ -221,7 +224,7 @@ impl World {
         )
     }
 
-    /// How the owner of the tables connects: for tests that look behind the console.
+    /// The connection options of the tables' owner, for tests that inspect the database directly.
     pub fn admin_options(&self) -> PgConnectOptions {
         self.database.admin_options()
     }
@@ -236,12 +239,12 @@ impl World {
         self.provider.desk()
     }
 
-    /// The carrier's handle, in a world with checkouts.
+    /// The carrier's handle, if checkouts are enabled.
     pub fn carrier(&self) -> Option<CarrierControl> {
         self.surroundings.carrier()
     }
 
-    /// How it was started: incident, seed, and the times a policy needs.
+    /// The options that the demo was started with, including its incident, seed and timeouts.
     pub fn options(&self) -> &WorldOptions {
         &self.options
     }
@@ -251,7 +254,7 @@ impl World {
         &self.source
     }
 
-    /// The server, when it is this world's own.
+    /// The server, if this demo owns it.
     pub fn cluster(&self) -> Option<&Cluster> {
         self.cluster.as_ref()
     }
@@ -277,7 +280,7 @@ impl World {
         drop(surroundings);
         drop(provider);
         let removed = database.remove().await;
-        // Stopping a server blocks: not on a thread that others wait for.
+        // Stopping a server blocks, so keep it off the runtime's worker threads.
         tokio::task::spawn_blocking(move || drop(cluster))
             .await
             .ok();
@@ -307,7 +310,7 @@ fn setting(options: &WorldOptions) -> Setting {
         .map_or(Setting::SOUND, |incident| incident.setting)
 }
 
-/// What the incident needs and what was asked for.
+/// Lists the systems that the incident needs or the options enable.
 fn systems(options: &WorldOptions) -> Vec<System> {
     let asked = |system: &System| {
         options.systems.contains(system) || setting(options).systems.contains(system)
@@ -335,7 +338,8 @@ fn service_options(options: &WorldOptions) -> ServiceOptions {
     }
 }
 
-/// Schema `unstuck` with its log, functions and roles, and the name of this environment.
+/// Installs schema `unstuck` with its audit log, functions and roles, and sets the environment and
+/// the limits.
 async fn install(database: &LabDatabase) -> Result<(), LabError> {
     let mut connection = database.admin_options().connect().await?;
     database.verify(&mut connection).await?;

@@ -12,14 +12,14 @@ use super::error::ClusterError;
 /// The account server programs run under.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Account {
-    /// Ours: an ordinary user.
+    /// The current user, who is not root.
     Own,
-    /// We are root: step down to this one.
+    /// The unprivileged account to switch to, because the current user is root.
     StepDown { uid: Uid, gid: Gid },
 }
 
 impl Account {
-    /// Ours, or `postgres`, else `nobody`, when we are root.
+    /// Chooses the current user or, for root, the first of `postgres` and `nobody` that exists.
     pub(super) fn choose() -> Result<Self, ClusterError> {
         if !geteuid().is_root() {
             return Ok(Self::Own);
@@ -34,8 +34,8 @@ impl Account {
             .ok_or(ClusterError::NobodyToRunAs)
     }
 
-    /// A program under this account: no inherited environment, no input, its own process group so
-    /// that Ctrl-C in the terminal reaches only us.
+    /// Builds a command that runs under this account, without an inherited environment or input. It
+    /// gets its own process group, so that Ctrl-C in the terminal does not reach it.
     pub(super) fn command(self, program: &Path) -> Command {
         let mut command = Command::new(program);
         command
@@ -53,7 +53,7 @@ impl Account {
         command
     }
 
-    /// Gives `path` to this account.
+    /// Makes this account the owner of `path`.
     pub(super) fn give(self, path: &Path) -> Result<(), ClusterError> {
         match self {
             Self::Own => Ok(()),

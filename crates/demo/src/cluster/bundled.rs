@@ -32,7 +32,7 @@ pub(super) fn unpack(
     Ok(None)
 }
 
-/// Whether this build carries one.
+/// Whether this build includes a PostgreSQL server.
 pub const fn is_bundled() -> bool {
     cfg!(bundled_archive)
 }

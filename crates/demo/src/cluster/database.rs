@@ -6,10 +6,10 @@ use sqlx::{ConnectOptions, Connection, PgConnection};
 use super::error::ClusterError;
 use crate::sql;
 
-/// What the names of our databases begin with.
+/// The name prefix of the demo's databases.
 const PREFIX: &str = "unstuck_lab_";
 
-/// A database this process created. There is no way to make one of an existing database.
+/// A database that this process created. It cannot be constructed from an existing database.
 #[derive(Debug)]
 pub struct LabDatabase {
     name: String,
@@ -22,9 +22,9 @@ pub struct LabDatabase {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Removal {
-    /// By us, when dropped.
+    /// The database is removed when this value is dropped.
     Ours,
-    /// There is nothing to do: it is gone, or goes with its server.
+    /// The database is already removed, or will be removed together with its server.
     Settled,
 }
 
@@ -85,12 +85,12 @@ impl LabDatabase {
         &self.name
     }
 
-    /// How its owner connects.
+    /// Returns the connection options of the database's owner.
     pub fn admin_options(&self) -> PgConnectOptions {
         self.admin.clone()
     }
 
-    /// How a login made by [`LabDatabase::create_login`] connects.
+    /// Returns the connection options of a login from [`LabDatabase::create_login`].
     pub fn login_options(&self, login: &Login) -> PgConnectOptions {
         self.admin
             .clone()
@@ -117,7 +117,7 @@ impl LabDatabase {
         Err(ClusterError::ForeignDatabase(name))
     }
 
-    /// A role that can log in, member of `groups`, which goes away with the database.
+    /// Creates a login role that is a member of `groups`. It is removed together with the database.
     pub async fn create_login(
         &mut self,
         hint: &str,
@@ -144,7 +144,7 @@ impl LabDatabase {
         Ok(login)
     }
 
-    /// Its whole server is about to go: removing the database first would only take time.
+    /// Skips removing the database, to save time when its whole server is about to be removed.
     pub(crate) fn goes_with_its_server(&mut self) {
         self.removal = Removal::Settled;
     }
@@ -152,7 +152,7 @@ impl LabDatabase {
     /// Removes the database and its logins.
     ///
     /// # Errors
-    /// Whatever the server says; the database is then still there.
+    /// Returns the server's error. The database may then still exist.
     pub async fn remove(mut self) -> Result<(), ClusterError> {
         if self.removal == Removal::Settled {
             return Ok(());
@@ -172,7 +172,8 @@ impl Drop for LabDatabase {
             self.name.clone(),
             std::mem::take(&mut self.logins),
         );
-        // Drop may run inside a runtime, which cannot wait for itself: a thread with its own does.
+        // Drop may run inside a runtime, where `block_on` panics, so use a separate thread and
+        // runtime.
         let thread = std::thread::spawn(move || {
             if let Ok(runtime) = tokio::runtime::Builder::new_current_thread()
                 .enable_all()

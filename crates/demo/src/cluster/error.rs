@@ -2,21 +2,21 @@
 
 use std::path::PathBuf;
 
-/// What can go wrong between "give me a PostgreSQL" and the first query.
+/// An error in finding, starting or using the temporary server.
 #[derive(Debug, thiserror::Error)]
 pub enum ClusterError {
-    /// No program of any kind; says what was looked for and the one command that helps.
+    /// No PostgreSQL programs were found.
     #[error(
         "no PostgreSQL server was found (looked for `initdb` and `postgres` in {looked}). \
          Install one with: {install}"
     )]
     NoServer {
-        /// The places, in words.
+        /// The places that were searched, as text for the message.
         looked: String,
-        /// One command for this system.
+        /// The command that installs PostgreSQL on this system.
         install: String,
     },
-    /// PostgreSQL refuses to run as root and there is nobody to run it as.
+    /// PostgreSQL refuses to run as root, and there is no other account to run it under.
     #[error(
         "PostgreSQL cannot run as root, and this system has no user `postgres` or `nobody` \
          to run it as. Run unstuck as an ordinary user"
@@ -27,7 +27,7 @@ pub enum ClusterError {
     DidNotStart {
         /// The program that was started.
         program: PathBuf,
-        /// The end of what it wrote.
+        /// The last lines of the program's output.
         detail: String,
     },
     /// The bundled archive could not be unpacked.
@@ -43,7 +43,7 @@ pub enum ClusterError {
     /// `UNSTUCK_LAB_SERVER_URL` is not usable.
     #[error("UNSTUCK_LAB_SERVER_URL: {0}")]
     ServerUrl(String),
-    /// The program is ending while it starts.
+    /// This process began to exit while the server was starting.
     #[error("the temporary PostgreSQL server was interrupted while starting")]
     Interrupted,
     /// A database without this process's own marker.
@@ -52,7 +52,7 @@ pub enum ClusterError {
          process created"
     )]
     ForeignDatabase(String),
-    /// A server that belongs to somebody is not killed, frozen or restarted.
+    /// The demo only kills, freezes or restarts a server that it started.
     #[error("the demo did not start this PostgreSQL server, so it will not stop it")]
     NotOurs,
     /// The server answered with an error.

@@ -46,7 +46,7 @@ impl SystemPrograms {
         })
     }
 
-    /// The places in words, for the sentence that says there was nothing.
+    /// Describes the searched places, for the error that no server was found.
     pub(super) fn looked(&self) -> String {
         match self {
             Self::Hidden => "no system directory, because UNSTUCK_POSTGRES_BIN=none".to_owned(),

@@ -33,7 +33,8 @@ impl Launcher {
         })
     }
 
-    /// Makes the cluster: trust on the socket (its directory is closed to others), a password on the port.
+    /// Initialises the cluster. The TCP port needs a password. The socket uses trust
+    /// authentication, because other users cannot enter its directory.
     pub(super) fn initdb(&self, directory: &WorkDir, password: &str) -> Result<(), ClusterError> {
         let secret = directory.socket_dir().join("password");
         std::fs::write(&secret, password).map_err(ClusterError::io(
@@ -68,7 +69,7 @@ impl Launcher {
         Err(ClusterError::DidNotStart { program, detail })
     }
 
-    /// Starts the server; it is ready when a connection succeeds, which is the caller's to find out.
+    /// Starts the server without waiting for it. The caller must check that it accepts connections.
     pub(super) fn postgres(&self, directory: &WorkDir) -> Result<Child, ClusterError> {
         let log = File::options()
             .create(true)
@@ -136,7 +137,7 @@ fn settings(options: &ClusterOptions) -> Vec<(String, String)> {
     ours.chain(options.settings.iter().cloned()).collect()
 }
 
-/// A loopback port nobody listens on now; the caller tries again should it be taken meanwhile.
+/// Finds a free loopback port. Another process may take it before the server binds it.
 fn free_port() -> Result<u16, ClusterError> {
     TcpListener::bind(("127.0.0.1", 0))
         .and_then(|listener| listener.local_addr())

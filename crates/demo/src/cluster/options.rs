@@ -12,13 +12,13 @@ use super::find::SystemPrograms;
 /// Whether an acknowledged commit must survive `kill -9`. Crash, fault and race tests want [`SynchronousCommit::On`].
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum SynchronousCommit {
-    /// Fast; the last moments may be lost with the server.
+    /// Commits are faster, but the latest ones may be lost if the server crashes.
     #[default]
     Off,
     On,
 }
 
-/// Whether the server writes down every statement it is sent.
+/// Whether the server logs every statement.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum StatementLog {
     /// Only warnings and errors.
@@ -39,7 +39,7 @@ pub struct ClusterOptions {
     pub synchronous_commit: SynchronousCommit,
     /// See [`StatementLog`].
     pub log_statements: StatementLog,
-    /// Further server settings, which win over ours.
+    /// Additional server settings, which override the demo's defaults.
     pub settings: Vec<(String, String)>,
 }
 
@@ -61,19 +61,19 @@ impl ClusterOptions {
 pub enum ServerSource {
     /// Programs of this system.
     System {
-        /// As `postgres --version` says.
+        /// The version that `postgres --version` prints.
         version: String,
         /// The directory of the programs.
         path: PathBuf,
     },
-    /// The archive inside this binary: full, but for server timeouts.
+    /// The server bundled in this binary, which supports everything except server timeouts.
     Bundled {
-        /// As `postgres --version` says.
+        /// The version that `postgres --version` prints.
         version: String,
     },
     /// A server named by `UNSTUCK_LAB_SERVER_URL`.
     Server {
-        /// As the server says.
+        /// The version that the server reports.
         version: String,
     },
 }
@@ -103,7 +103,8 @@ impl fmt::Display for ServerSource {
     }
 }
 
-/// Connection options of our own server: everything said, so that no `PG…` variable decides anything.
+/// Returns the connection options for the demo's own server. They are all explicit, so that no
+/// `PG…` variable affects the connection.
 pub(super) fn local(socket_dir: &std::path::Path, port: u16, password: &str) -> PgConnectOptions {
     PgConnectOptions::new_without_pgpass()
         .host("127.0.0.1")
@@ -116,8 +117,9 @@ pub(super) fn local(socket_dir: &std::path::Path, port: u16, password: &str) -> 
         .application_name("unstuck-lab")
 }
 
-/// The maintenance database of `UNSTUCK_LAB_SERVER_URL`. Host and user must be in the URL: what it leaves
-/// out would come from `PG…` variables, and those may name somebody's production.
+/// Parses `UNSTUCK_LAB_SERVER_URL` into connection options for the maintenance database. The URL
+/// must name a host and a user. They would otherwise come from `PG…` variables, which may point to
+/// production.
 pub(super) fn parse_server_url(url: &str) -> Result<PgConnectOptions, ClusterError> {
     let refuse = |why: &str| ClusterError::ServerUrl(why.to_owned());
     let rest = url

@@ -18,9 +18,10 @@ use crate::clock;
 
 /// How long a server may take to accept its first connection.
 const START_LIMIT: Duration = Duration::from_mins(1);
-/// A free port may be taken before the server binds it.
+/// The number of attempts to start. A free port may be taken before the server binds it.
 const START_TRIES: u32 = 5;
-/// After a kill the old backends must notice and go before a new server may begin: on a busy machine that takes a while.
+/// The number of attempts to restart. After a kill, the old backends must exit before a new server
+/// can start, which takes a while on a busy machine.
 const RESTART_TRIES: u32 = 100;
 
 #[derive(Debug)]
@@ -28,7 +29,7 @@ pub(super) struct Running {
     server: Server,
     launcher: Launcher,
     password: String,
-    // Last: it goes when the server is gone.
+    // Declared last, so that the directory is removed after the server has stopped.
     directory: WorkDir,
 }
 
@@ -36,7 +37,8 @@ impl Running {
     pub(super) async fn start(
         options: ClusterOptions,
     ) -> Result<(ServerSource, Self), ClusterError> {
-        // initdb, unpacking and sweeping block: not on a thread that draws or polls.
+        // initdb, unpacking and removing stale directories all block, so keep them off the threads
+        // that draw and poll.
         let prepared = tokio::task::spawn_blocking(move || prepare(&options)).await;
         let (source, running) = prepared.map_err(|_| ClusterError::Interrupted)??;
         running.begin(START_TRIES).await?;
@@ -67,7 +69,7 @@ impl Running {
         &self.server
     }
 
-    /// Starts the server, again if it ended before it was ready.
+    /// Restarts the server, and retries if it exits before it is ready.
     pub(super) async fn restart(&self) -> Result<(), ClusterError> {
         self.server.stop();
         self.begin(RESTART_TRIES).await
@@ -115,7 +117,8 @@ impl Running {
         self.server.freeze(&backends)
     }
 
-    /// Lets the watcher do everything, as our death would. The server is its to stop and ours to reap.
+    /// Leaves the clean-up to the supervisor, as if this process had died. The supervisor stops the
+    /// server, and this process reaps it.
     pub(super) fn abandon(self) {
         let Self {
             server, directory, ..
@@ -129,7 +132,8 @@ fn prepare(options: &ClusterOptions) -> Result<(ServerSource, Running), ClusterE
     sweep::sweep();
     let account = Account::choose()?;
     match prepare_as(account, options) {
-        // For instance "could not look up effective user ID" in a container; the bundled programs do not mind.
+        // The system's programs can fail where the bundled ones work, for instance with "could not
+        // look up effective user ID" in a container.
         Err(refused @ ClusterError::DidNotStart { .. })
             if options.programs == SystemPrograms::Search && bundled::is_bundled() =>
         {

@@ -11,14 +11,14 @@ use nix::unistd::Pid;
 use super::error::ClusterError;
 use crate::clock;
 
-/// How long an orderly stop may take before it is a kill.
+/// How long an orderly shutdown may take before the server is killed.
 const STOP_LIMIT: Duration = Duration::from_secs(10);
 
 #[derive(Debug)]
 pub(super) struct Server {
     process: Mutex<Process>,
     pid_file: PathBuf,
-    /// Where the watcher reads which processes to thaw.
+    /// The file that lists the frozen processes, so that the supervisor can unfreeze them.
     paused_file: PathBuf,
 }
 
@@ -26,7 +26,8 @@ pub(super) struct Server {
 struct Process {
     child: Option<Child>,
     frozen: Vec<Pid>,
-    /// The shared memory of a server that was killed: only a new server or we take it away.
+    /// The shared memory id of a killed server. The segment stays until we or a new server remove
+    /// it.
     left_behind: Option<String>,
 }
 
@@ -113,7 +114,7 @@ impl Server {
         std::fs::remove_file(&self.paused_file).ok();
     }
 
-    /// Waits for a server that somebody else stops.
+    /// Waits for the server to exit after another process has stopped it.
     pub(super) fn reap(&self) {
         let child = self.lock().child.take();
         if let Some(mut child) = child {
@@ -121,7 +122,7 @@ impl Server {
         }
     }
 
-    /// Line 7 of the pid file is "key id".
+    /// Reads the shared memory id from line 7 of the pid file, which has the form "key id".
     fn shared_memory(&self) -> Option<String> {
         let text = std::fs::read_to_string(&self.pid_file).ok()?;
         text.lines()

@@ -12,7 +12,8 @@ use std::process::{Child, Command, Stdio};
 use super::error::ClusterError;
 use super::workdir::MARKER;
 
-/// `$1` directory, `$2` marker. Plain POSIX shell; `ps` only where there is no /proc.
+/// The supervisor's POSIX shell script. `$1` is the directory and `$2` the marker. It uses `ps`
+/// only on systems without /proc.
 const SCRIPT: &str = r#"
 trap '' HUP INT TERM QUIT
 dir=$1
@@ -38,7 +39,8 @@ n=0
 while [ -d "$dir" ] && [ $n -lt 20 ]; do rm -rf "$dir"; [ -d "$dir" ] && sleep 0.2; n=$((n + 1)); done
 "#;
 
-/// Our end of the pipe. Dropping it without [`Supervisor::dismiss`] is what a killed parent looks like.
+/// The supervisor process and our end of its pipe. Dropping it without [`Supervisor::dismiss`]
+/// starts the clean-up, as if this process had been killed.
 #[derive(Debug)]
 pub(super) struct Supervisor {
     child: Child,
@@ -64,7 +66,7 @@ impl Supervisor {
         Ok(Self { child })
     }
 
-    /// Everything is cleaned: nothing left to watch.
+    /// Tells the supervisor to exit, because the clean-up is already done.
     pub(super) fn dismiss(&mut self) {
         if let Some(mut pipe) = self.child.stdin.take() {
             pipe.write_all(b"quit\n").ok();
@@ -72,7 +74,7 @@ impl Supervisor {
         self.child.wait().ok();
     }
 
-    /// Closes the pipe as our death would, and waits for the supervisor to finish its work.
+    /// Closes the pipe as if this process had died, and waits for the supervisor to clean up.
     pub(super) fn abandon(&mut self) {
         self.child.stdin = None;
         self.child.wait().ok();

@@ -8,7 +8,7 @@ use std::path::Path;
 use super::supervise::Supervisor;
 use super::workdir::{self, PREFIX};
 
-/// Sweeps every place a directory of ours may be in. Best effort: what cannot be removed is left.
+/// Removes stale cluster directories from every temporary directory. Failures are ignored.
 pub(super) fn sweep() {
     for root in workdir::roots() {
         let entries = std::fs::read_dir(root)
@@ -27,12 +27,13 @@ pub(super) fn sweep() {
     }
 }
 
-/// Gives the directory a new supervisor, and leaves it at once: that stops the server and removes everything.
+/// Starts a supervisor for a stale directory and abandons it, which makes it stop the server and
+/// remove the directory.
 fn sweep_one(directory: &Path) {
     let Ok(owner) = File::open(directory.join("owner")) else {
         return;
     };
-    // The lock is held until the directory is gone: two sweepers do not meet.
+    // Hold the lock until the directory is removed, so that two processes do not both clean it up.
     if owner.try_lock().is_ok()
         && let Ok(mut supervisor) = Supervisor::start(directory)
     {

@@ -7,7 +7,8 @@
 //!   server.log          what it wrote, statement log included
 //!   pg/                 the bundled programs, if those are used
 //! ```
-//! The lock, not the pid, says whether the owner lives: pids mean nothing across containers that share a disk.
+//! The lock, not the pid, shows whether the owner is running, because pids mean nothing across
+//! containers that share a disk.
 
 use std::fs::{self, DirBuilder, File, Permissions};
 use std::io::Write;
@@ -18,14 +19,15 @@ use super::account::Account;
 use super::error::ClusterError;
 use super::supervise::Supervisor;
 
-/// What the names of our directories begin with.
+/// The name prefix of cluster directories.
 pub(super) const PREFIX: &str = "unstuck-lab-";
-/// First line of `owner`: nothing without it is ever swept.
+/// The first line of the `owner` file. A directory without it is never removed as stale.
 pub(super) const MARKER: &str = "unstuck throw-away cluster";
-/// Limit of a socket address on the strictest system, less a little.
+/// The longest socket path in bytes, slightly below the limit of the strictest system.
 const SOCKET_LIMIT: usize = 100;
 
-/// A directory of ours with its watcher. Dropping it removes it and sends the watcher home.
+/// A cluster directory and its supervisor. Dropping it removes the directory and stops the
+/// supervisor.
 #[derive(Debug)]
 pub(super) struct WorkDir {
     path: PathBuf,
@@ -53,7 +55,7 @@ impl WorkDir {
         Ok(made)
     }
 
-    /// Leaves everything to the watcher, as our death would, and waits until it is done.
+    /// Leaves the clean-up to the supervisor, as if this process had died, and waits for it.
     pub(super) fn abandon(mut self) {
         self.supervisor.abandon();
     }
@@ -119,7 +121,8 @@ pub(super) fn is_ours(path: &Path) -> bool {
             .is_ok_and(|text| text.lines().next() == Some(MARKER))
 }
 
-/// Writes and locks `owner`. Locked before it gets its name, so that a sweeper never sees it unlocked.
+/// Writes and locks the `owner` file. It is locked before it is renamed into place, so that no
+/// other process takes the directory for stale.
 fn mark(path: &Path) -> Result<File, ClusterError> {
     let unnamed = path.join("owner.new");
     let mut file =
@@ -133,7 +136,7 @@ fn mark(path: &Path) -> Result<File, ClusterError> {
     Ok(file)
 }
 
-/// The places a cluster directory may be in: the system's temporary directory, and the short one.
+/// Lists the possible parents of a cluster directory: the system's temporary directory and `/tmp`.
 pub(super) fn roots() -> Vec<PathBuf> {
     let mut roots = vec![std::env::temp_dir()];
     let short = PathBuf::from("/tmp");
@@ -153,7 +156,7 @@ fn root_for(account: Account) -> PathBuf {
     }
 }
 
-/// Whether the server's account can walk down to `path`.
+/// Whether the server's account may enter `path` and all its ancestors.
 fn passable(path: &Path, account: Account) -> bool {
     match account {
         Account::Own => true,

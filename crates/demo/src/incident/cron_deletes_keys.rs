@@ -44,7 +44,7 @@ async fn run(stage: &Stage) -> Result<Story, LabError> {
         Part::new(stage, 0, Shop::Europe, Truth::ChargedTwice),
         Part::new(stage, 1, Shop::Europe, Truth::ChargedTwice),
         Part::new(stage, 2, Shop::Japan, Truth::ChargedTwice),
-        // This customer does not come back: charged, and nothing remembers it.
+        // This customer does not retry, and is left with a charge that has no idempotency record.
         Part::new(stage, 3, Shop::Europe, Truth::Charged),
     ];
     stage

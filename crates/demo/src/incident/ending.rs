@@ -7,12 +7,12 @@ use super::{Story, StuckRecord};
 use crate::LabError;
 use crate::provider::ProviderControl;
 
-/// One thing that has to be true at the end.
+/// A condition that must hold once an incident has been handled.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Ending {
     /// No record of the incident is still processing with an expired lease.
     NothingStuck,
-    /// The provider kept the money of one charge per order at most.
+    /// Each order has at most one charge that is not refunded.
     OneChargeEach,
     /// An order has a succeeded payment where the provider kept money for it, and none where it did not.
     BooksAgree,
@@ -20,13 +20,13 @@ pub enum Ending {
     RecordsKept,
     /// Every checkout of the incident was shipped, and none was undone.
     Shipped,
-    /// The provider keeps no money that no payment of ours accounts for.
+    /// Every charge that is not refunded has a payment in our database.
     NoOrphan,
     /// Nothing was changed, because nothing had to be done.
     NothingDone,
 }
 
-/// Whether it is so.
+/// Whether a condition holds.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Ended {
     Well,
@@ -34,7 +34,7 @@ pub enum Ended {
 }
 
 impl Ending {
-    /// What is true, in one sentence.
+    /// Describes the condition in one sentence.
     pub fn sentence(self) -> &'static str {
         match self {
             Self::NothingStuck => "No idempotency record of the incident is still stuck.",
@@ -50,7 +50,7 @@ impl Ending {
         }
     }
 
-    /// Asks the tables, as their owner, and the provider.
+    /// Checks the condition against the provider and the tables, which it reads as their owner.
     pub(crate) async fn look(
         self,
         story: &Story,

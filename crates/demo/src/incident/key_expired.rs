@@ -37,7 +37,7 @@ async fn run(stage: &Stage) -> Result<Story, LabError> {
     let cast = [
         Part::new(stage, 0, Shop::Europe, Truth::ChargedTwice),
         Part::new(stage, 1, Shop::Japan, Truth::ChargedTwice),
-        // This client had its answer and does not ask again.
+        // This client received its response and does not retry.
         Part::new(stage, 2, Shop::Europe, Truth::Charged),
     ];
     stage
@@ -53,7 +53,7 @@ async fn run(stage: &Stage) -> Result<Story, LabError> {
     for part in &cast {
         stage.until_removed(part).await?;
     }
-    // The provider's memory is no longer than ours.
+    // The keys expire at the provider as well.
     stage.provider.forget_keys();
     for part in cast.iter().filter(|part| part.truth == Truth::ChargedTwice) {
         stage.expect(1, part, 201).await?;

@@ -66,7 +66,7 @@ async fn run(stage: &Stage) -> Result<Story, LabError> {
     for part in &parts {
         stage.until_charged(part).await?;
         stage.destine(part, ChargeScript::default());
-        // What this client's retry carries.
+        // This client retries with a new key.
         let again = part.keyed(stage.clients.key(&part.purchase.key, 1));
         stage.expect(1, &again, 201).await?;
     }

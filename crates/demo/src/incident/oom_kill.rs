@@ -81,7 +81,7 @@ async fn run(stage: &Stage) -> Result<Story, LabError> {
             "deploy-bot",
         )
         .await?;
-    // The first sign: an answer is lost, the pod is already swapping.
+    // The first symptom is a lost response, while the pod is already swapping.
     stage.destine(
         &first,
         ChargeScript {

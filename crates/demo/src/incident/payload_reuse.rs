@@ -33,7 +33,7 @@ pub(super) static INCIDENT: Incident = Incident {
     tell: |stage| run(stage).boxed(),
 };
 
-/// Shoppers, and how many baskets each of them fills after the first.
+/// The number of shoppers, and the number of purchases that each makes after the first.
 const SESSIONS: u64 = 3;
 const BASKETS: u64 = 8;
 

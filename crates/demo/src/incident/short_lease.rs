@@ -65,7 +65,7 @@ async fn run(stage: &Stage) -> Result<Story, LabError> {
             )));
         }
         stage.until_stuck(std::slice::from_ref(part)).await?;
-        // A second worker on a charge that is on its way.
+        // A second worker takes over while the first charge is still in progress.
         stage.expect(1, part, 503).await?;
         stage.provider.release(part.order());
         owner.await.ok();

@@ -103,7 +103,7 @@ async fn run(stage: &Stage) -> Result<Story, LabError> {
     for (nth, (part, fate)) in cast.iter().enumerate() {
         stage.destine(part, fate.clone());
         told.push(stage.send(nth, part));
-        // One after the other, so that their order is the same every time.
+        // Wait for each record, so that they are created in the same order on every run.
         stage.until_claimed(part).await?;
     }
     for (answer, (part, _)) in join_all(told).await.into_iter().zip(&cast) {

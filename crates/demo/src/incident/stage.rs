@@ -17,10 +17,10 @@ use crate::service::{Service, StallPoint};
 
 /// No step of an incident takes this long, even on a slow machine.
 pub(super) const LIMIT: Duration = Duration::from_mins(2);
-/// The pod that dies, where one does, and the one that is left.
+/// The indexes of the pod that incidents kill and of the pod that survives.
 pub(super) const DOOMED: usize = 1;
 pub(super) const LEFT: usize = 0;
-/// The pause between two looks at the tables.
+/// The interval at which the tables are polled.
 const EVERY: Duration = Duration::from_millis(50);
 
 /// The service, the provider and the clients that an incident uses.
@@ -29,7 +29,7 @@ pub(crate) struct Stage {
     pub(crate) seed: u64,
     pub(crate) service: Arc<Mutex<Service>>,
     pub(crate) provider: ProviderControl,
-    /// In a world with checkouts.
+    /// The shipping carrier, if the incident uses checkouts.
     pub(crate) carrier: Option<CarrierControl>,
     pub(crate) clients: Clients,
     pub(crate) database: PgConnectOptions,
@@ -90,7 +90,7 @@ impl Stage {
         self.provider.destine(part.order(), fate);
     }
 
-    /// Sends a purchase to a pod, on its own.
+    /// Sends a purchase to a pod in a background task.
     pub(super) fn send(&self, pod: usize, part: &Part) -> tokio::task::JoinHandle<Told> {
         let (clients, purchase) = (self.clients.clone(), part.purchase.clone());
         tokio::spawn(async move { clients.pay(pod, &purchase).await })
@@ -112,11 +112,12 @@ impl Stage {
         self.service.lock().await.event(kind, what, who).await
     }
 
-    /// Sends a purchase to the doomed pod, which hangs with it at that point.
+    /// Sends a purchase to the pod that will be killed, and waits until the request hangs at
+    /// `point`.
     pub(super) async fn hang(&self, part: &Part, point: StallPoint) -> Result<(), LabError> {
         let stalls = self.service.lock().await.stalls();
         stalls.hang(part.order(), point);
-        // Its client is told nothing: the pod dies first.
+        // The client gets no response, because the pod is killed first.
         drop(self.send(DOOMED, part));
         if stalls.wait(part.order(), LIMIT).await {
             return Ok(());
@@ -124,7 +125,7 @@ impl Stage {
         Err(LabError::Story(format!("{} did not hang", part.order())))
     }
 
-    /// Kills the doomed pod with the purchases in its hands, as the kernel does when memory runs out.
+    /// Simulates an out-of-memory kill of the pod that is processing these purchases.
     pub(super) async fn kill(&self, parts: &[Part]) -> Result<(), LabError> {
         let mut service = self.service.lock().await;
         service.kill_pod(DOOMED);
@@ -186,7 +187,8 @@ impl Stage {
             .await
     }
 
-    /// Waits until a charge stands in a settlement report that was imported for long enough to be judged.
+    /// Waits until the charge is in a settlement report that was imported long enough ago for the
+    /// rules to check it.
     pub(super) async fn until_settled(&self, charge: &str) -> Result<(), LabError> {
         let sql = "SELECT EXISTS (SELECT 1 FROM settlement_lines
                    WHERE provider_ref = ANY ($1) AND imported_at < clock_timestamp() - interval '6 seconds')";

@@ -49,7 +49,7 @@ async fn run(stage: &Stage) -> Result<Story, LabError> {
         (Part::new(stage, 0, Shop::Europe, Truth::ChargedTwice)),
         (Part::new(stage, 1, Shop::Japan, Truth::ChargedTwice)),
         (Part::new(stage, 2, Shop::Europe, Truth::ChargedTwice)),
-        // This customer went away: charged, and told that it failed.
+        // This customer was charged, saw a failure, and does not try again.
         (Part::new(stage, 3, Shop::Kuwait, Truth::Charged)),
     ];
     stage
@@ -73,7 +73,7 @@ async fn run(stage: &Stage) -> Result<Story, LabError> {
         stage.until_charged(part).await?;
         stage.destine(part, ChargeScript::default());
         if part.truth == Truth::ChargedTwice {
-            // The customer presses "pay" once more: another intent, another key.
+            // The customer presses "pay" again, which starts a new payment with a new key.
             let again = part.keyed(
                 Part::new(stage, 20 + nth, Shop::Europe, part.truth)
                     .purchase

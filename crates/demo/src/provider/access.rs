@@ -7,7 +7,7 @@ use axum::response::Response;
 
 use super::ProviderControl;
 
-/// The newest this many are kept.
+/// The maximum number of log entries. The oldest are dropped first.
 const KEPT: usize = 100_000;
 
 /// One request as it arrived.
@@ -16,18 +16,18 @@ pub struct Access {
     /// `GET`, `POST` …
     pub method: String,
     pub path: String,
-    /// The client's name for itself (`User-Agent`), empty when it gave none.
+    /// The `User-Agent` header, or an empty string if there was none.
     pub client: String,
 }
 
 impl ProviderControl {
-    /// Who asked what so far, in order.
+    /// Returns the logged requests, oldest first.
     pub fn access_log(&self) -> Vec<Access> {
         self.0.access.with(|all| all.clone())
     }
 }
 
-/// Notes every request, answered or not, known route or not.
+/// Logs every request, including those with an unknown route or without a response.
 pub(super) async fn note(
     State(desk): State<ProviderControl>,
     request: Request,
@@ -47,7 +47,7 @@ pub(super) async fn note(
     next.run(request).await
 }
 
-/// Adds to a list that forgets its older half when it is full.
+/// Appends to a list, first dropping its older half if it is full.
 pub(super) fn push<T>(all: &mut Vec<T>, one: T, most: usize) {
     if all.len() >= most {
         all.drain(..most / 2);

@@ -16,7 +16,7 @@ use super::ledger::{Claim, Wanted};
 use super::response_mode::{Answer, Reach};
 use super::{ProviderControl, access};
 
-/// Page size when none is asked for, and the largest there is.
+/// The default and the maximum page size.
 const PAGE: usize = 10;
 const LARGEST_PAGE: usize = 100;
 
@@ -44,7 +44,7 @@ async fn create(
         Keys::Honoured => sent,
         Keys::Ignored => None,
     };
-    // On its own: a client that hangs up does not stop a charge.
+    // Use a separate task, so that a client that disconnects does not cancel the charge.
     tokio::spawn(async move { charge(&desk, key.as_deref(), &wanted).await })
         .await
         .unwrap_or_else(|_| unavailable())
@@ -205,7 +205,7 @@ async fn reach(reach: Reach) -> Option<Response> {
     }
 }
 
-/// Longer than any client waits.
+/// Delays the response until every client has timed out.
 async fn never() -> Response {
     tokio::time::sleep(Duration::from_hours(1)).await;
     unavailable()

@@ -2,7 +2,7 @@
 
 use serde::Serialize;
 
-/// The provider's own words for how a charge stands.
+/// The status of a charge, as the provider names it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
 pub enum ChargeStatus {
@@ -13,7 +13,7 @@ pub enum ChargeStatus {
     Pending,
     /// A hold on the money, not captured.
     Authorised,
-    /// A hold that was let go.
+    /// The authorisation was released without a capture.
     Canceled,
 }
 
@@ -32,16 +32,16 @@ impl ChargeStatus {
 pub struct Charge {
     /// The provider's id, `ch_…`.
     pub id: String,
-    /// The payment id of the service that asked.
+    /// The service's own payment id.
     pub reference: Option<String>,
-    /// The key it was asked with; `None` when it was sent without.
+    /// The idempotency key of the request, if it had one.
     pub idempotency_key: Option<String>,
     /// The order it pays.
     pub order_id: String,
     pub status: ChargeStatus,
     pub amount: i64,
     pub captured: i64,
-    /// Given back so far.
+    /// The amount refunded so far.
     pub refunded: i64,
     pub currency: String,
     /// Unix seconds.

@@ -5,24 +5,24 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-/// Whether a key makes a second request harmless.
+/// Whether the provider supports idempotency keys.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Keys {
-    /// One key is one charge.
+    /// Requests with the same key create only one charge.
     #[default]
     Honoured,
-    /// The header is not read: every request is a charge.
+    /// The header is ignored, so every request creates a charge.
     Ignored,
 }
 
-/// How charges can be asked for.
+/// The fields by which charges can be looked up.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum Lookup {
-    /// By its own id, by key, by our reference, by order.
+    /// By provider id, idempotency key, our reference or order id.
     #[default]
     Full,
-    /// Only by its own id, which a service that never got an answer does not have.
+    /// Only by provider id, which the service does not know if the response was lost.
     OwnIdOnly,
 }
 
@@ -32,11 +32,11 @@ pub enum Settles {
     /// By [`super::ProviderControl::close_report`].
     #[default]
     WhenTold,
-    /// When the reports are asked for, and the last one is this old.
+    /// When reports are requested and the latest one is at least this old.
     Every(Duration),
 }
 
-/// One kind of provider. The default is the good one.
+/// The features of a provider. The default supports idempotency keys and every look-up.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct ProviderFeatures {
     pub keys: Keys,
@@ -45,7 +45,7 @@ pub struct ProviderFeatures {
 }
 
 impl ProviderFeatures {
-    /// A provider that reads no keys.
+    /// A provider that ignores idempotency keys.
     pub fn without_keys() -> Self {
         Self {
             keys: Keys::Ignored,
@@ -53,7 +53,7 @@ impl ProviderFeatures {
         }
     }
 
-    /// A provider that can only be asked by its own ids.
+    /// A provider whose charges can only be looked up by provider id.
     pub fn without_lookup() -> Self {
         Self {
             lookup: Lookup::OwnIdOnly,

@@ -9,7 +9,7 @@ use tokio::sync::watch;
 use super::ProviderControl;
 use crate::locked::Locked;
 
-/// How the charges of one held order stand.
+/// The state of the held charge requests of one order.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Held {
     waiting: usize,
@@ -27,14 +27,14 @@ enum Gate {
 pub(super) type Holds = Locked<HashMap<String, watch::Sender<Held>>>;
 
 impl ProviderControl {
-    /// From now on charges of one order arrive and wait; none is made before [`ProviderControl::release`].
+    /// Makes later charge requests for `order` wait until [`ProviderControl::release`] is called.
     pub fn hold(&self, order: &str) {
         self.0
             .holds
             .with(|all| all.insert(order.to_owned(), watch::Sender::default()));
     }
 
-    /// Lets the held charges of an order go, and holds no more of them.
+    /// Lets the waiting charge requests for `order` proceed, and removes the hold.
     pub fn release(&self, order: &str) {
         if let Some(held) = self.0.holds.with(|all| all.remove(order)) {
             held.send_modify(|held| held.gate = Gate::Open);
@@ -55,7 +55,7 @@ impl ProviderControl {
         tokio::time::timeout(limit, arrived).await.is_ok()
     }
 
-    /// A charge of `order` passes here before it is made.
+    /// Waits while `order` is held. Every charge request calls this before it creates the charge.
     pub(super) async fn pass(&self, order: &str) {
         let held = self.0.holds.with(|all| {
             let held = all.get(order)?;
@@ -63,7 +63,7 @@ impl ProviderControl {
             Some(held.subscribe())
         });
         if let Some(mut held) = held {
-            // A hold that is replaced by another lets its charges go, too.
+            // Replacing a hold also releases its waiting requests.
             held.wait_for(|held| held.gate == Gate::Open).await.ok();
         }
     }

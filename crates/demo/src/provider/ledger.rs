@@ -11,7 +11,7 @@ use super::charge::{Charge, ChargeStatus};
 use super::response_mode::ChargeScript;
 use crate::clock;
 
-/// What a client asks for. Two requests with one key must be equal.
+/// The parameters of a charge request. Requests with the same key must have the same parameters.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
 pub(super) struct Wanted {
     pub(super) order_id: String,
@@ -20,12 +20,13 @@ pub(super) struct Wanted {
     currency: String,
 }
 
-/// What a key already stands for.
+/// The result of claiming an idempotency key.
 #[derive(Debug)]
 pub(super) enum Claim {
-    /// Nothing: it is now in flight, and the caller must call [`Ledger::make`] or [`Ledger::forget`].
+    /// The key was unused and is now claimed. The caller must call [`Ledger::make`] or
+    /// [`Ledger::forget`].
     Fresh,
-    /// Another request with it is being worked on.
+    /// Another request with this key is in progress.
     InFlight,
     Made(Charge),
     /// The key was used for a different request.
@@ -66,7 +67,7 @@ impl Ledger {
         }
     }
 
-    /// The request came to nothing: the key is free again.
+    /// Frees the key of a request that created no charge.
     pub(super) fn forget(&mut self, key: Option<&str>) {
         key.map(|key| self.keys.remove(key));
     }
@@ -108,7 +109,7 @@ impl Ledger {
         charge
     }
 
-    /// Ten letters for the nth thing that happened to `of`, from the seed.
+    /// Derives a ten-character id from the seed, `of` and `nth`.
     pub(super) fn letters(&self, of: &str, nth: usize) -> String {
         let digest = Sha256::digest(format!("{}/{of}/{nth}", self.seed));
         let letter = |byte: &u8| char::from_digit(u32::from(*byte) % 36, 36).unwrap_or('0');
@@ -117,7 +118,8 @@ impl Ledger {
 }
 
 impl ProviderControl {
-    /// Every idempotency key is past its retention: the next request with one is a new request. The charges stay.
+    /// Expires all idempotency keys, so that a repeated request counts as new. The charges are
+    /// kept.
     pub fn forget_keys(&self) {
         self.0.ledger.with(|ledger| ledger.keys.clear());
     }
@@ -156,7 +158,7 @@ impl ProviderControl {
         tokio::time::timeout(limit, look).await.is_ok()
     }
 
-    /// Decides the charges of an order that were open: they stand as `status` from now on.
+    /// Sets the pending and authorised charges of an order to `status`.
     pub fn decide(&self, order: &str, status: ChargeStatus) {
         let open = |charge: &Charge| {
             matches!(
@@ -185,7 +187,7 @@ impl ProviderControl {
         }
     }
 
-    /// A charge nobody of ours asked for. `amount` is minor units of `currency`.
+    /// Creates a charge that the service did not request. `amount` is in minor units of `currency`.
     pub fn charge_unasked(&self, order: &str, amount: i64, currency: &str) -> Charge {
         let wanted = Wanted {
             order_id: order.to_owned(),
@@ -201,14 +203,15 @@ impl ProviderControl {
         charge
     }
 
-    /// Charges from before the provider was started, oldest first.
+    /// Adds historical charges, which must be given oldest first.
     pub fn remember(&self, past: impl IntoIterator<Item = Charge>) {
         self.0
             .ledger
             .with(|ledger| drop(ledger.charges.splice(..0, past)));
     }
 
-    /// Gives back everything that a charge took. A second time changes nothing; `None`: there is no such charge.
+    /// Refunds a charge in full. Repeating the call changes nothing. Returns `None` if the charge
+    /// does not exist.
     pub fn refund(&self, id: &str) -> Option<Charge> {
         let (charge, moved) = self.0.ledger.with(|ledger| {
             let charge = ledger.charges.iter_mut().find(|charge| charge.id == id)?;

@@ -19,13 +19,13 @@ const FIRST_PAUSE: Duration = Duration::from_millis(100);
 /// How long the provider waits for the answer to a webhook.
 const PATIENCE: Duration = Duration::from_secs(10);
 
-/// The newest this many events and deliveries are remembered.
+/// The maximum number of stored events, and of stored deliveries.
 const KEPT: usize = 20_000;
 
-/// A webhook leaves a moment after the answer did: whoever called has written down by then what it was told.
+/// The delay before a webhook is sent. It lets the service store the API response first.
 const SOON: Duration = Duration::from_millis(250);
 
-/// What becomes of a webhook.
+/// How a webhook is delivered.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum Notice {
     /// Sent a moment later.
@@ -40,7 +40,7 @@ pub enum Notice {
     Kept,
 }
 
-/// In which order kept webhooks go out.
+/// The order in which withheld webhooks are sent.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Sequence {
     AsHappened,
@@ -50,7 +50,7 @@ pub enum Sequence {
 /// One try to deliver a webhook, as the provider saw it.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Delivery {
-    /// The order of the charge.
+    /// The id of the order that the charge pays.
     pub order: String,
     /// The HTTP status it was answered with; `None` when there was no answer.
     pub answer: Option<u16>,
@@ -63,7 +63,7 @@ struct Event {
     body: String,
 }
 
-/// Who is told, and what has been told so far.
+/// The webhook subscribers, events and delivery attempts.
 #[derive(Debug, Default)]
 pub(super) struct Notices {
     targets: Vec<String>,
@@ -73,12 +73,13 @@ pub(super) struct Notices {
 }
 
 impl ProviderControl {
-    /// Sends webhooks to these addresses from now on, to the next one when the first does not answer.
+    /// Sets the webhook URLs. A failed delivery is retried at the next URL.
     pub fn subscribe(&self, targets: Vec<String>) {
         self.0.notices.with(|notices| notices.targets = targets);
     }
 
-    /// Tells whoever subscribed how a charge stands now. Without a subscriber nobody is told, then or later.
+    /// Sends a webhook with the current state of a charge. Without a subscriber, the event is
+    /// discarded.
     pub(super) fn announce(&self, charge: &Charge) {
         let order = &charge.order_id;
         let Some(nth) = self.0.notices.with(|notices| {
@@ -111,7 +112,7 @@ impl ProviderControl {
         }
     }
 
-    /// Sends the webhooks of an order that were [`Notice::Kept`]; says how many.
+    /// Sends the webhooks of an order that were [`Notice::Kept`], and returns their number.
     pub fn send_kept(&self, order: &str, sequence: Sequence) -> usize {
         let mut events: Vec<Event> = self.0.notices.with(|notices| {
             notices
@@ -125,7 +126,7 @@ impl ProviderControl {
         self.send_all(events)
     }
 
-    /// Sends every webhook of an order once more, those that were lost included; says how many.
+    /// Sends every webhook of an order again, including lost ones, and returns their number.
     pub fn resend(&self, order: &str) -> usize {
         let of_order = |event: &&Event| event.order == order;
         self.send_all(
@@ -163,7 +164,7 @@ impl ProviderControl {
             let Some(target) = targets.iter().cycle().nth(nth) else {
                 return;
             };
-            // Signed anew each time: a retry is not an old message.
+            // Sign each attempt separately, so that a retry is not rejected as too old.
             let signature = sign::sign(
                 sign::SECRET,
                 clock::now().timestamp(),
@@ -195,7 +196,7 @@ impl ProviderControl {
     }
 }
 
-/// What happened to `charge`, as it stands now.
+/// Builds the webhook body for the current state of `charge`.
 fn body(id: &str, charge: &Charge) -> String {
     let kind = match charge.status {
         _ if charge.refunded > 0 => "charge.refunded",

@@ -12,7 +12,7 @@ use super::charge::{Charge, ChargeStatus};
 use super::features::Settles;
 use crate::clock;
 
-/// One line. The amount is minor units, the time unix seconds.
+/// A line of a settlement report. The amount is in minor units and the time in Unix seconds.
 #[derive(Debug, Clone, Serialize)]
 struct Line {
     #[serde(rename = "type")]
@@ -38,7 +38,8 @@ pub(super) struct Reports {
 }
 
 impl ProviderControl {
-    /// The reports that were closed after the one of that name; all without a name. Closes one before if it is time.
+    /// Returns the reports that follow the one named `after`, or all of them for `None`. If a new
+    /// report is due, it is closed first.
     pub(super) fn reports(&self, after: Option<&str>) -> Vec<Report> {
         if let Settles::Every(period) = self.0.habits.settles {
             let last = self.0.reports.with(|reports| reports.last);
@@ -64,9 +65,10 @@ impl ProviderControl {
         })
     }
 
-    /// Closes a settlement report over everything that moved and is in none yet, and says its name; `None`: nothing did.
+    /// Closes a report of all charges and refunds that are not yet settled, and returns its name.
+    /// Returns `None` if there are none.
     pub fn close_report(&self) -> Option<String> {
-        // The time before the charges are looked through: what was made by then is in it.
+        // Read the time first, so that the report includes every charge made before it.
         let now = clock::now();
         let charges = self.matching(|charge| charge.status == ChargeStatus::Succeeded);
         self.0.reports.with(|reports| {

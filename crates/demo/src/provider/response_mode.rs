@@ -12,19 +12,19 @@ use super::notice::Notice;
 pub enum Reach {
     #[default]
     Up,
-    /// Answered 503 at once; nothing is done.
+    /// The request is not processed, and gets a 503 at once.
     Unavailable,
-    /// Never answered; nothing is done.
+    /// The request is not processed, and times out.
     Silent,
 }
 
-/// How everything is answered.
+/// The provider's default behaviour for all requests.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ResponseMode {
-    /// Between asking for a charge and having it.
+    /// The time that it takes to create a charge.
     pub latency: Duration,
     pub charging: Reach,
-    /// Look-ups and reports.
+    /// The availability of look-ups and reports.
     pub reading: Reach,
     pub notice: Notice,
 }
@@ -40,29 +40,29 @@ impl Default for ResponseMode {
     }
 }
 
-/// Whether the answer to a charge reaches who asked.
+/// Whether the response to a charge request reaches the caller.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum Answer {
     #[default]
     Sent,
-    /// The charge is made, its answer never sent.
+    /// The charge is created, but no response is sent.
     Lost,
-    /// Neither made nor answered: the request never really arrived.
+    /// There is neither a charge nor a response, as if the request had been lost.
     NeverArrived,
 }
 
-/// What is to become of the charges of one order.
+/// The scripted behaviour of the charges of one order.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ChargeScript {
-    /// How the charge ends.
+    /// The resulting status of the charge.
     pub status: ChargeStatus,
-    /// Why, when it fails.
+    /// The failure code of a declined charge.
     pub failure_code: Option<&'static str>,
-    /// Until it is made; the general latency when `None`.
+    /// The time that it takes to create the charge, or `None` for the default.
     pub latency: Option<Duration>,
-    /// Whether its answer arrives.
+    /// Whether the response reaches the caller.
     pub answer: Answer,
-    /// Its webhooks; as all are when `None`.
+    /// How the charge's webhooks are delivered, or `None` for the default.
     pub notice: Option<Notice>,
 }
 
@@ -79,7 +79,7 @@ impl Default for ChargeScript {
 }
 
 impl ChargeScript {
-    /// A definite no with the provider's reason.
+    /// Scripts a final decline with the given failure code.
     pub fn declined(failure_code: &'static str) -> Self {
         Self {
             status: ChargeStatus::Failed,
@@ -96,7 +96,7 @@ pub(super) struct Moods {
 }
 
 impl ProviderControl {
-    /// Changes how everything is answered from now on.
+    /// Sets the default behaviour for later requests.
     pub fn set_mood(&self, mood: ResponseMode) {
         self.0.moods.with(|moods| moods.mood = mood);
     }

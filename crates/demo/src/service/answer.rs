@@ -5,19 +5,19 @@ use axum::http::{HeaderName, HeaderValue, StatusCode, header};
 use axum::response::{IntoResponse, Response};
 use serde_json::{Value, json};
 
-/// One answer, and what `api_requests` notes of it.
+/// A response, with the details that are logged in `api_requests`.
 #[derive(Debug, Clone)]
 pub(super) struct Answer {
     pub(super) code: StatusCode,
     pub(super) body: Value,
     pub(super) replayed: Replayed,
-    /// Whole seconds.
+    /// The `Retry-After` delay in seconds.
     pub(super) retry_after: Option<u64>,
-    /// The payment the answer speaks of.
+    /// The id of the payment that the response refers to.
     pub(super) payment: Option<String>,
 }
 
-/// Whether the work was done now or earlier.
+/// Whether the response is a replay of a stored one.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Replayed {
     No,
@@ -25,7 +25,7 @@ pub(super) enum Replayed {
 }
 
 impl Answer {
-    /// An answer that speaks of no payment.
+    /// Builds a response that refers to no payment.
     pub(super) fn new(code: StatusCode, body: Value) -> Self {
         Self {
             code,
@@ -40,7 +40,7 @@ impl Answer {
         Self::new(code, json!({"error": {"code": word, "message": message}}))
     }
 
-    /// The outcome of work done now, as it is stored.
+    /// Builds the response for an outcome that this request has just stored.
     pub(super) fn stored(code: StatusCode, body: Value, payment: &str) -> Self {
         Self {
             payment: Some(payment.to_owned()),
@@ -86,7 +86,7 @@ impl Answer {
         }
     }
 
-    /// The service could not do its work: the client may come again.
+    /// Builds a 500 response, after which the client may retry.
     pub(super) fn internal(error: &sqlx::Error) -> Self {
         tracing::debug!(%error, "a request failed with an internal error");
         Self::error(

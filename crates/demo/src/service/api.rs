@@ -21,7 +21,7 @@ use crate::clock;
 #[derive(Debug, Clone, Deserialize)]
 struct PaymentBody {
     order_id: String,
-    /// Minor units.
+    /// The amount in minor units.
     amount: i64,
     currency: String,
     customer_id: Option<String>,
@@ -52,7 +52,7 @@ async fn pay(
         );
     };
     let sent_key = sent_key.map(str::to_owned);
-    // On its own: a client that hangs up does not stop a payment half way.
+    // Use a separate task, so that a client that disconnects does not interrupt the payment.
     let work = tokio::spawn(async move {
         let told = async {
             let placed = flow.records.placed(&asked).await?;
@@ -83,7 +83,7 @@ async fn pay(
     })
 }
 
-/// `None` when there has to be a key and is none.
+/// Builds the payment request. Returns `None` if an idempotency key is required but missing.
 fn intent(
     scope: &str,
     sent_key: Option<&str>,
@@ -111,12 +111,12 @@ fn intent(
     let payment = if conduct.serves_correctly() {
         format!("pay_{}", digest(&[scope, sent_key?], 6))
     } else {
-        // A service that may meet a key it has forgotten cannot name payments after keys.
+        // A flawed service may process a key twice, so it cannot derive payment ids from keys.
         format!("pay_{:012x}", fastrand::u64(..1 << 48))
     };
     Some(Intent {
         scope: scope.to_owned(),
-        // Without a key the payment's own id takes its place, so that its rows hang together.
+        // Without a key, the payment id links the payment's rows.
         key: if conduct.has(Flaw::NoKey) {
             payment.clone()
         } else {

@@ -25,7 +25,7 @@ use crate::clock;
 pub(super) use rows::{Checkout, Saga};
 pub(super) use steps::{Ended, Step};
 
-/// The checkouts, the warehouse and the parcels.
+/// The tables for checkouts, stock and shipments.
 pub(super) const TABLES: &str = "
 CREATE TABLE checkouts (
   saga_id     text        PRIMARY KEY,
@@ -58,13 +58,13 @@ CREATE TABLE shipments (
   parcel   text NOT NULL
 );";
 
-/// A checkout as its client asks for it.
+/// The body of a checkout request.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize, sqlx::FromRow)]
 pub(super) struct Basket {
     pub(super) order_id: String,
     sku: String,
     quantity: i32,
-    /// Minor units.
+    /// The amount in minor units.
     amount: i64,
     currency: String,
     customer_id: Option<String>,

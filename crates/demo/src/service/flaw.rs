@@ -3,45 +3,48 @@
 
 use crate::names;
 
-/// One thing that a service, a job beside it or its clients do wrong, and the harm it does.
+/// A mistake in the service, its background jobs or its clients.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Flaw {
     /// The service takes a payment without any idempotency key. A client that timed out and tries again pays twice.
     NoKey,
-    /// The service looks whether the key is there, and only then inserts it; what is there it replays, finished or not.
-    /// Clients are told 200 with an empty body while the charge is still on its way.
+    /// The service checks for the key before it inserts it, and replays any record that it finds,
+    /// even an unfinished one. Clients get a 200 with an empty body while the charge is in
+    /// progress.
     CheckThenAct,
-    /// The service stores the record when the charge is done. Everybody who comes meanwhile charges as well.
+    /// The service stores the record only after the charge. Every retry that arrives before then
+    /// charges again.
     StoredAfter,
-    /// The service does not compare a request with the one the key was first used for. A client that asks for 250 is
-    /// told of the 100 it paid before.
+    /// The service does not compare a request with the first one that used its key. A client that
+    /// asks to pay 250 gets the response for the 100 that it paid before.
     NoFingerprint,
     /// The fingerprint covers the time of the request. A retry with the same key and the same body gets 422; its client
     /// makes a new key and pays again.
     TightFingerprint,
-    /// Nobody may take a record over, however long its worker has been gone. When a worker dies the customer can never
-    /// pay: every retry meets 409.
+    /// A record can never be taken over. If its worker dies, every retry gets a 409 and the
+    /// customer cannot pay.
     NoLease,
-    /// The lease is half as long as the service waits for the provider. A retry takes the record while its owner still
-    /// waits; only the provider key keeps that to one charge.
+    /// The lease is half as long as the provider timeout, so a retry takes over the record while
+    /// its first worker is still waiting. Only the provider key prevents a second charge.
     ShortLease,
-    /// The provider is sent no key, and whoever takes a record over charges from the beginning. A pod that dies after
-    /// the charge leaves one that is charged again.
+    /// The service sends no idempotency key to the provider, and starts over when it takes over a
+    /// record. If a pod dies after the charge, the customer is charged again.
     NoProviderKey,
     /// When the provider does not answer in time the payment is marked failed. The customer pays again under a new key,
     /// and both charges stand.
     TimeoutAsFailed,
-    /// Records are found by key alone, whoever asks. A tenant whose key collides with another's is given that tenant's
-    /// answer.
+    /// Records are looked up by key without the scope. A tenant whose key collides with another
+    /// tenant's gets that tenant's response.
     GlobalKey,
     /// Finished records are removed before the last client has stopped trying. A phone that was offline for two days
     /// sends its old key, and pays again.
     ShortTtl,
-    /// A cron removes keys that have been processing for too long, so that clients can start again. The retry charges
-    /// again: what was removed is the only thing that knew of the first call.
+    /// A cron job deletes keys that have been processing for too long, so that clients can start
+    /// again. The retry charges again, because the deleted record was the only trace of the first
+    /// call.
     CronDeletesKeys,
-    /// The client makes a new key for every attempt. No service can tell the retry from a second purchase: a lost answer
-    /// is a second charge.
+    /// The client makes a new key for every attempt. The service cannot tell a retry from a new
+    /// purchase, so a lost response leads to a second charge.
     KeyPerAttempt,
 }
 
@@ -74,13 +77,14 @@ impl ServiceBehaviour {
         self.0.contains(&flaw)
     }
 
-    /// Whether the service is the correct one, whatever its clients do. Only then the database refuses a second
-    /// succeeded payment of one order, and a payment is named after its key.
+    /// Whether the service itself has no flaws, regardless of its clients. Only then does the
+    /// database refuse a second succeeded payment for an order, and are payment ids derived from
+    /// keys.
     pub(super) fn serves_correctly(self) -> bool {
         self.0.iter().all(|flaw| *flaw == Flaw::KeyPerAttempt)
     }
 
-    /// Whether something in the service goes on with records whose worker is gone.
+    /// Whether the service can recover records whose worker has died.
     pub(super) fn recovers(self) -> bool {
         ![
             Flaw::NoLease,
@@ -92,12 +96,13 @@ impl ServiceBehaviour {
         .any(|flaw| self.has(flaw))
     }
 
-    /// What the provider is sent of a key.
+    /// Returns the idempotency key to send to the provider, or `None` if this service sends none.
     pub(super) fn provider_key(self, key: &str) -> Option<&str> {
         (!self.has(Flaw::NoProviderKey)).then_some(key)
     }
 
-    /// The key of a client's attempt, the first being 0, for an intent whose key is `made`.
+    /// Returns the key that a client sends on `attempt`, counted from 0. `made` is the original
+    /// key.
     pub fn client_key(self, made: &str, attempt: usize) -> String {
         if attempt > 0 && self.has(Flaw::KeyPerAttempt) {
             names::another_key(made, attempt)

@@ -27,7 +27,7 @@ impl Flow {
             return self.fresh(held).await;
         }
         let Some(seen) = self.records.see(&intent.scope, &intent.key).await? else {
-            // It was there a moment ago; the next attempt sees what became of it.
+            // The record was deleted after the claim failed. Let the client retry.
             return Ok(Answer::in_progress(1));
         };
         let conduct = self.records.conduct;
@@ -45,7 +45,7 @@ impl Flow {
             .take(&intent.scope, &intent.key, seen.attempt)
             .await?
         {
-            // With nothing to ask the provider by, it starts from the beginning.
+            // Without a provider key to look the charge up by, the service charges again.
             Some(held) if conduct.has(Flaw::NoProviderKey) => self.charge(&held).await,
             Some(held) => self.recover(&held).await,
             None => Ok(Answer::in_progress(1)),
@@ -59,7 +59,7 @@ impl Flow {
         self.charge(&held).await
     }
 
-    /// Charges, or says why nothing was sent.
+    /// Sends the charge. If it may not be sent, responds with "in progress" or "outcome unknown".
     pub(super) async fn charge(&self, held: &Held) -> Result<Answer, sqlx::Error> {
         match self.charge_in_time(held).await? {
             Ok(answer) => Ok(answer),
@@ -70,7 +70,8 @@ impl Flow {
         }
     }
 
-    /// The one place that may move money: same provider key on every attempt, and never after the lease.
+    /// Sends the charge and stores its outcome. Every attempt uses the same provider key, and
+    /// nothing is sent after the lease has expired.
     pub(super) async fn charge_in_time(
         &self,
         held: &Held,
@@ -81,7 +82,7 @@ impl Flow {
         }
     }
 
-    /// Asks the provider for the charge and notes the call; nothing is concluded.
+    /// Sends the charge request and logs the call, without storing an outcome for the payment.
     pub(super) async fn call(&self, held: &Held) -> Result<Result<Called, NotSent>, sqlx::Error> {
         let call = match self.records.about_to_charge(held).await? {
             Ok(call) => call,
@@ -91,7 +92,7 @@ impl Flow {
             .stalls
             .pass(&held.order, StallPoint::BeforeCall)
             .await;
-        // Whoever slept until here may have lost the record meanwhile, and somebody else may be charging.
+        // A worker that was suspended may have lost its lease, and another worker may be charging.
         let asked = clock::instant();
         let left = self.records.time_left(held).await?;
         if left.is_none_or(|left| asked.elapsed() >= left) {
@@ -113,7 +114,7 @@ impl Flow {
             .await
     }
 
-    /// What an answer of the provider means for the record.
+    /// Updates the record according to the provider's response.
     pub(super) async fn conclude(
         &self,
         held: &Held,
@@ -178,7 +179,8 @@ impl Flow {
             )
             .await
         {
-            // The order has a succeeded payment already: the database refuses a second. A person decides.
+            // The database refuses a second succeeded payment for the order, so an operator has to
+            // decide.
             Err(sqlx::Error::Database(error)) if error.is_unique_violation() => {
                 self.unknown(held, "the order has another succeeded payment")
                     .await
@@ -211,7 +213,8 @@ impl Flow {
         .await
     }
 
-    /// Stores the outcome and tells it, unless somebody else was quicker.
+    /// Stores the outcome and returns it as the response, unless another worker took the record
+    /// first.
     pub(super) async fn finish(
         &self,
         held: &Held,

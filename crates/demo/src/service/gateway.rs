@@ -15,7 +15,7 @@ use serde_json::json;
 use super::records::Held;
 use crate::{LabError, http};
 
-/// A charge with everything the provider says of it. Amounts are minor units.
+/// A charge as the provider reports it. Amounts are in minor units.
 #[derive(Debug, Clone, Default, Deserialize)]
 pub(super) struct Charge {
     pub(super) id: String,
@@ -23,42 +23,42 @@ pub(super) struct Charge {
     pub(super) amount: i64,
     pub(super) currency: String,
     pub(super) failure_code: Option<String>,
-    /// The payment it names.
+    /// Our payment id.
     pub(super) reference: Option<String>,
     pub(super) idempotency_key: Option<String>,
     pub(super) order_id: Option<String>,
     pub(super) captured: Option<i64>,
-    /// Given back so far.
+    /// The amount refunded so far.
     pub(super) refunded: Option<i64>,
     pub(super) livemode: Option<bool>,
 }
 
-/// How a call ended.
+/// The result of a call to the provider.
 #[derive(Debug, Clone)]
 pub(super) enum Called {
     Succeeded(Charge),
-    /// Final no, with the charge if there is one.
+    /// A final decline, with the charge's id if there is one.
     Declined {
         code: String,
         charge: Option<String>,
     },
-    /// Answered, but nothing final: pending, held, in flight under the same key.
+    /// The charge is not final: it is pending, authorised, or in progress under the same key.
     Open {
         http: StatusCode,
         charge: Option<String>,
     },
-    /// No such charge, from a listing that is consistent.
+    /// A strongly consistent list has no such charge.
     Absent,
     /// No response within the timeout.
     TimedOut,
-    /// Reset, 5xx, or an answer that makes no sense.
+    /// A connection reset, a 5xx status or an invalid response.
     Broken {
         http: Option<StatusCode>,
     },
 }
 
 impl Called {
-    /// The word for `provider_calls.outcome`.
+    /// Returns the value for `provider_calls.outcome`.
     pub(super) fn outcome(&self) -> &'static str {
         match self {
             Self::Succeeded(_) | Self::Open { .. } | Self::Absent => "ok",
@@ -122,7 +122,7 @@ impl Gateway {
         })
     }
 
-    /// Charges under this key, or under none.
+    /// Requests a charge, with `provider_key` as its idempotency key if there is one.
     pub(super) async fn charge(&self, held: &Held, provider_key: Option<&str>) -> Called {
         let request = self.client.post(format!("{}/v1/charges", self.base)).json(&json!({
             "order_id": held.order, "reference": held.payment, "amount": held.amount, "currency": held.currency,
@@ -150,10 +150,10 @@ impl Gateway {
         called.await.unwrap_or_else(|error| lost(&error))
     }
 
-    /// By a field the provider lists by: `idempotency_key` or `reference`.
+    /// Looks a charge up by `field`, which is `idempotency_key` or `reference`.
     pub(super) async fn look_up(&self, field: &str, value: &str) -> Called {
         match self.list(field, value).await {
-            // Two charges under one key are never "take the newest".
+            // With several matching charges, leave the outcome open instead of picking one.
             Ok(Page { data, .. }) if data.len() > 1 => Called::Open {
                 http: StatusCode::OK,
                 charge: None,
@@ -166,7 +166,7 @@ impl Gateway {
         }
     }
 
-    /// By the provider's own id.
+    /// Looks a charge up by its provider id.
     pub(super) async fn verify(&self, provider_ref: &str) -> Called {
         self.read(provider_ref)
             .await
@@ -187,7 +187,7 @@ impl Gateway {
             .await
     }
 
-    /// Anything but 200 with a body that makes sense is no answer.
+    /// Sends a request. Any response other than a 200 with a valid body is an error.
     async fn ask<T: DeserializeOwned>(&self, request: RequestBuilder) -> Result<T, Called> {
         let answer = request
             .timeout(self.timeout)
@@ -201,7 +201,7 @@ impl Gateway {
     }
 }
 
-/// What a charge as it stands means.
+/// Converts a charge's current status into the result of the call.
 pub(super) fn judge(charge: Charge, http: StatusCode) -> Called {
     match charge.status.as_str() {
         "succeeded" => Called::Succeeded(charge),

@@ -41,14 +41,14 @@ struct Routine {
 /// What one pass did.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub struct JobReport {
-    /// How many things it looked at.
+    /// The number of items that the pass examined.
     pub seen: usize,
     /// How many of them it changed.
     pub changed: usize,
 }
 
 impl JobReport {
-    /// Of a pass that looks only at what it changes.
+    /// Builds the report of a pass that changed every row that it examined.
     fn changed(rows: u64) -> Self {
         let rows = usize::try_from(rows).unwrap_or(usize::MAX);
         Self {
@@ -58,7 +58,7 @@ impl JobReport {
     }
 }
 
-/// The jobs of one service: those that run by themselves, and a way to make single passes. Cheap to clone.
+/// Runs a service's background jobs, either periodically or one pass at a time. Cheap to clone.
 #[derive(Debug, Clone)]
 pub struct Jobs {
     flow: Flow,
@@ -73,7 +73,7 @@ impl Jobs {
         &self.flow.records
     }
 
-    /// Starts those the service was asked to run; they end with their tasks.
+    /// Starts the configured jobs. Each runs until its task is dropped.
     pub(super) fn start(&self) -> Vec<Task> {
         self.flow
             .options
@@ -83,10 +83,10 @@ impl Jobs {
             .collect()
     }
 
-    /// Makes one pass of a job, whether it also runs by itself or not.
+    /// Runs one pass of a job, whether or not the job also runs periodically.
     ///
     /// # Errors
-    /// Whatever the database or a neighbour over HTTP says; what the pass had done so far stays done.
+    /// Returns database and HTTP errors. Work that the pass has completed is not rolled back.
     pub async fn run(&self, job: Job) -> Result<JobReport, LabError> {
         let (mut flow, job) = (self.flow.clone(), routine(job));
         job.name.clone_into(&mut flow.records.who);

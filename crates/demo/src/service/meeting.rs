@@ -7,12 +7,13 @@ use tokio::sync::Barrier;
 
 use crate::locked::Locked;
 
-/// Shared by all pods of a service.
+/// The barrier of each order, shared by all pods of a service.
 #[derive(Debug, Clone, Default)]
 pub struct Meetings(Arc<Locked<HashMap<String, Arc<Barrier>>>>);
 
 impl Meetings {
-    /// Requests for `order` that have checked go on when `many` of them have.
+    /// Makes requests for `order` wait after their check until `many` of them have reached that
+    /// point.
     pub fn call(&self, order: &str, many: usize) {
         self.0
             .with(|all| all.insert(order.to_owned(), Arc::new(Barrier::new(many))));

@@ -23,12 +23,13 @@ pub(super) async fn answer(flow: &Flow, intent: &Intent) -> Result<Answer, sqlx:
     if !looks && !stored_after {
         return flow.answer(intent).await;
     }
-    // `if (existing) return existing.response`: of a record that is not finished, that is nothing.
+    // This imitates `if (existing) return existing.response`, which is empty for an unfinished
+    // record.
     if let Some(seen) = flow.records.see(&intent.scope, &intent.key).await? {
         let (code, body) = seen.done.unwrap_or((StatusCode::OK, Value::Null));
         return Ok(Answer::replay(code, body, seen.payment));
     }
-    // Between the look and the act everybody else looks as well.
+    // Wait here until the concurrent requests have passed the same check.
     flow.options.meetings.attend(&intent.order).await;
     if stored_after {
         let outcome = pay(flow, intent).await?;
@@ -70,7 +71,7 @@ async fn insert_and_charge(flow: &Flow, intent: &Intent) -> Result<Answer, sqlx:
     Ok(told(outcome, intent))
 }
 
-/// Charges at once, without a record, and writes the payment as the provider says.
+/// Charges without an idempotency record, and stores the outcome that the provider reports.
 async fn pay(flow: &Flow, intent: &Intent) -> Result<Outcome, sqlx::Error> {
     let (held, call) = flow.records.open_bare(intent).await?;
     let called = flow.send(&held).await;

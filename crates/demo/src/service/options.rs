@@ -23,14 +23,15 @@ pub const PROVIDER: &str = "labpay";
 pub enum Recoverer {
     /// The recoverer checks expired leases every five seconds, and serves retry requests.
     On,
-    /// Its own sweep is switched off, and `service_events` says by whom and why. Hand backs are served.
+    /// The periodic pass is turned off, and `service_events` records by whom and why. Retry
+    /// requests are still served.
     Off {
-        /// Why, in the words of who did it.
+        /// The reason that is recorded in `service_events`.
         why: &'static str,
     },
     /// The recoverer is not running, so no retry request is served.
     Down {
-        /// Why, in the words of who noticed.
+        /// The reason that is recorded in `service_events`.
         why: &'static str,
     },
 }
@@ -46,25 +47,25 @@ pub struct ServiceOptions {
     pub provider_timeout: Duration,
     /// Whether stuck records are recovered without a person.
     pub recoverer: Recoverer,
-    /// How many sweepers the recoverer has. They share the work.
+    /// The number of recoverer tasks that share the periodic pass over expired leases.
     pub sweepers: usize,
-    /// How the recoverer logs in; `None`: as the pods do.
+    /// The recoverer's connection options, or `None` to use those of the pods.
     pub recoverer_as: Option<PgConnectOptions>,
-    /// What the recoverer goes by.
+    /// The policy that the recoverer follows.
     pub policy: Policy,
-    /// What the provider promises.
+    /// The provider's guarantees.
     pub terms: ProviderTerms,
     /// Connections of each pod, all opened at the start.
     pub connections: u32,
-    /// What runs by itself beside the pods.
+    /// The background jobs that run periodically.
     pub jobs: Vec<Job>,
     /// Base URL of the carrier; without one no checkout ever ships.
     pub carrier: Option<String>,
-    /// Correct, or with flaws.
+    /// The service's flaws, if any.
     pub conduct: ServiceBehaviour,
-    /// Where a flawed service lets requests meet.
+    /// The barriers that make concurrent requests race in a flawed service.
     pub meetings: Meetings,
-    /// Where workers can be told to hang.
+    /// The points at which workers can be made to hang.
     pub stalls: Stalls,
 }
 
@@ -90,7 +91,7 @@ impl Default for ServiceOptions {
 }
 
 impl ServiceOptions {
-    /// A conduct that takes nothing over has no recoverer either.
+    /// Turns the recoverer off if the service's flaws rule out taking over records.
     pub(super) fn without_what_it_lacks(mut self) -> Self {
         if !self.conduct.recovers() {
             self.recoverer = Recoverer::Down {
@@ -101,18 +102,18 @@ impl ServiceOptions {
     }
 }
 
-/// What a service does beside answering requests.
+/// A background job of the service.
 #[derive(Debug, Clone, Copy)]
 pub enum Job {
     /// Publishes the outbox.
     Relay,
     /// Applies the webhooks that could not be applied when they came.
     Inbox,
-    /// Moves checkouts forward, and before their pivot back.
+    /// Advances checkouts, and rolls back those that fail before their pivot.
     Checkout,
     /// Imports the provider's settlement reports.
     Reconcile,
-    /// Removes records, where a flaw says so. The correct service never does.
+    /// Deletes records if a flaw requires it. The correct service deletes none.
     Cron,
 }
 

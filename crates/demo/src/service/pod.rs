@@ -1,4 +1,4 @@
-//! One pod: its own runtime, listener, connections and name, so that it can die alone.
+//! A pod with its own runtime, listener, connections and name, so that it can be killed separately.
 
 use std::net::{Ipv4Addr, SocketAddr};
 use std::time::Duration;
@@ -11,8 +11,8 @@ use super::api;
 use super::options::Setup;
 use crate::LabError;
 
-/// A pod of the payment service. Its tasks live on a runtime of their own: killing it drops them all
-/// at whatever they were waiting for, sockets and transactions included.
+/// A pod of the payment service. Its tasks run on their own runtime, so killing it drops each of
+/// them at its current await, along with its sockets and transactions.
 #[derive(Debug)]
 pub struct Pod {
     name: String,
@@ -45,7 +45,7 @@ impl Pod {
         }
     }
 
-    /// Starts the pod, the second time at the address it had.
+    /// Starts the pod. A restarted pod keeps its address.
     pub(super) async fn run(&mut self) -> Result<(), LabError> {
         self.kill();
         let runtime = Builder::new_multi_thread()
@@ -54,7 +54,7 @@ impl Pod {
             .enable_all()
             .build()?;
         let serving = runtime.spawn(serve(self.name.clone(), self.address, self.setup.clone()));
-        // Held by the pod from here on, so that an error below still takes the runtime away.
+        // Store the runtime first, so that the pod shuts it down even if the next step fails.
         self.runtime = Some(runtime);
         self.address = serving
             .await
@@ -69,7 +69,8 @@ impl Drop for Pod {
     }
 }
 
-/// Opens everything, then leaves the server running on the pod's runtime. Returns where it listens.
+/// Opens the connections and the listener, spawns the server on the pod's runtime, and returns its
+/// address.
 async fn serve(name: String, address: SocketAddr, setup: Setup) -> Result<SocketAddr, LabError> {
     let connections = setup.options.connections;
     let pool = PgPoolOptions::new()
@@ -93,7 +94,7 @@ async fn serve(name: String, address: SocketAddr, setup: Setup) -> Result<Socket
     Ok(address)
 }
 
-/// The address of a pod that was killed a moment ago may not be free yet: tries for five seconds.
+/// Binds the address, retrying for five seconds because a killed pod may not have freed it yet.
 async fn bind(address: SocketAddr) -> Result<TcpListener, std::io::Error> {
     for _ in 0..50 {
         if let Ok(listener) = TcpListener::bind(address).await {

@@ -24,7 +24,7 @@ pub(super) use calls::NotSent;
 pub(super) use hand_back::{Ending, HandBack, Take};
 pub(super) use turns::TABLES as SWEEP_TURNS;
 
-/// How far an operation is known to have got.
+/// The last recovery point that an operation has stored.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, sqlx::Type)]
 #[sqlx(type_name = "text", rename_all = "snake_case")]
 pub(super) enum Reached {
@@ -47,7 +47,7 @@ pub(super) struct Held {
     pub(super) order: String,
     pub(super) amount: i64,
     pub(super) currency: String,
-    /// Empty for a service that sends none.
+    /// The idempotency key for the provider. It is empty if the service sends none.
     pub(super) provider_key: String,
     pub(super) provider_ref: Option<String>,
     /// The time until which a retry request allows a charge. With `None`, only the lease and the
@@ -56,7 +56,8 @@ pub(super) struct Held {
 }
 
 impl Held {
-    /// A statement about the record as it was taken: `$1` is its scope, `$2` its key, `$3` the attempt.
+    /// Builds a query with the record's scope bound to `$1`, its key to `$2` and the leased attempt
+    /// to `$3`.
     fn query(&self, sql: &'static str) -> Query<'static, Postgres, PgArguments> {
         sqlx::query(sql)
             .bind(&self.scope)
@@ -65,18 +66,18 @@ impl Held {
     }
 }
 
-/// What is there for a key already.
+/// The existing idempotency record of a key.
 #[derive(Debug)]
 pub(super) struct Seen {
     pub(super) fingerprint: String,
     pub(super) done: Option<(StatusCode, Value)>,
-    /// Seconds the lease still lives; `None` when it is over.
+    /// The seconds left on the lease, or `None` if it has expired.
     pub(super) lease_left: Option<u64>,
     pub(super) attempt: i32,
     pub(super) payment: Option<String>,
 }
 
-/// A request as it came in.
+/// An incoming payment request.
 #[derive(Debug, Clone)]
 pub(super) struct Intent {
     pub(super) scope: String,
@@ -90,12 +91,13 @@ pub(super) struct Intent {
 }
 
 impl Intent {
-    /// Our name for the charge at the provider, the same on every attempt.
+    /// Returns the idempotency key for the provider, which is the same on every attempt.
     fn provider_key(&self) -> String {
         format!("pay:{}:{}", self.scope, self.key)
     }
 
-    /// Its record as it is first held, or what stands for one where there is none.
+    /// Builds the request's initial leased record. Services that store no record use it as a
+    /// placeholder.
     fn held(&self, attempt: i32) -> Held {
         Held {
             scope: self.scope.clone(),
@@ -113,7 +115,7 @@ impl Intent {
     }
 }
 
-/// How an operation ended, all that is stored of it.
+/// The stored outcome of an operation.
 #[derive(Debug)]
 pub(super) struct Outcome {
     /// The payment's status.
@@ -124,7 +126,7 @@ pub(super) struct Outcome {
     pub(super) body: Value,
 }
 
-/// Whether a guarded change found its record as it was taken.
+/// Whether an update was applied, which requires that the worker still owns the record.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Guarded {
     Changed,
@@ -142,7 +144,7 @@ impl Guarded {
     }
 }
 
-/// The rows as one worker (a pod, a job, the recoverer) writes them.
+/// The database access of one worker, which is a pod, a job or the recoverer.
 #[derive(Debug, Clone)]
 pub(super) struct Records {
     pub(super) pool: PgPool,
@@ -151,15 +153,16 @@ pub(super) struct Records {
     /// How long a call to the provider may take.
     pub(super) timeout_ms: i32,
     pub(super) conduct: ServiceBehaviour,
-    /// How long after its first use the provider key is relied on: its retention less the margin. `None`: the
-    /// provider promises nothing, so a key is used once.
+    /// How long the provider key can be reused after its first use: its retention minus the margin.
+    /// With `None`, the provider guarantees no retention, so a key is used only once.
     pub(super) key_life: Option<Seconds>,
 }
 
 type Sql<T> = Result<T, sqlx::Error>;
 
 impl Records {
-    /// The provider said yes: its id is written before anything else is tried.
+    /// Stores the provider's id of a successful charge. This is the first write to the record after
+    /// the response.
     pub(super) async fn charged(&self, held: &Held, provider_ref: &str) -> Sql<Guarded> {
         let charged = held.query(
             "UPDATE idempotency_keys SET recovery_point = 'charged', provider_ref = $4, updated_at = clock_timestamp()
@@ -170,7 +173,7 @@ impl Records {
         ))
     }
 
-    /// The third outcome: the payment is UNKNOWN, the record stays `processing`, nothing is concluded.
+    /// Marks the payment as UNKNOWN and leaves its record `processing`.
     pub(super) async fn unknown(&self, held: &Held, why: &str) -> Sql<()> {
         let mut tx = self.pool.begin().await?;
         let ours = held.query(
@@ -184,7 +187,8 @@ impl Records {
         tx.commit().await
     }
 
-    /// Everything that has to be true together, in one transaction.
+    /// Finishes the record, the payment and the attempt, and writes the outbox event, in one
+    /// transaction.
     pub(super) async fn finish(&self, held: &Held, outcome: &Outcome) -> Sql<Guarded> {
         let mut tx = self.pool.begin().await?;
         let done = held.query(

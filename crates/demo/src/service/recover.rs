@@ -9,7 +9,7 @@ use super::records::{Held, Reached};
 use super::stall::StallPoint;
 
 impl Flow {
-    /// Goes on with a record whose lease was just taken.
+    /// Continues a record from its recovery point after its lease was taken over.
     pub(super) async fn recover(&self, held: &Held) -> Result<Answer, sqlx::Error> {
         self.options
             .stalls
@@ -48,7 +48,8 @@ impl Flow {
         let Called::Absent = called else {
             return self.conclude(held, called).await;
         };
-        // No proof yet that nothing was charged; but the provider knows the key, and repeats itself if there was.
+        // This does not prove that nothing was charged. But the provider knows the key, and would
+        // return an existing charge instead of creating another.
         if self.records.order_is_paid(held).await? {
             return self
                 .unknown(held, "another payment paid the order, so no charge is sent")

@@ -1,9 +1,9 @@
 //! The service's recoverer. It follows `next_step`, the product's recovery table.
 //!
 //! It decides on the record as it was before it took the lease. Its own lease would otherwise count
-//! as a call in progress, and "not found" would never become proof. It works on expired leases
-//! ([`sweep`]) and on operators' retry requests ([`hand_backs`]), which it serves even while the
-//! sweep is off.
+//! as a call in progress, and "not found" would never become proof. It makes a periodic pass over
+//! expired leases ([`sweep`]). It also serves operators' retry requests ([`hand_backs`]), even
+//! while that pass is turned off.
 
 mod hand_backs;
 mod sweep;
@@ -25,7 +25,7 @@ use payments::time::{Instant, Seconds};
 
 pub use sweep::Recovered;
 
-/// Who it says it is, in every table.
+/// The recoverer's worker name in every table.
 const NAME: &str = "recoverer";
 
 /// One recoverer. Cheap to clone.
@@ -37,16 +37,16 @@ pub(super) struct Worker {
 /// What the recovery table lets this recoverer do with a record.
 #[derive(Debug, Clone, PartialEq, Eq)]
 enum Deed {
-    /// Finish with the provider's final yes.
+    /// Mark the payment as paid with this successful charge.
     Adopt(Observed),
-    /// Finish with its final no, and its reason.
+    /// Mark the payment as failed with this final decline and its reason.
     Fail(Observed, String),
     /// Charge, with the same provider key.
     Charge,
 }
 
 impl Deed {
-    /// `None`: nothing of it is ours to do.
+    /// Returns the action for a step, or `None` if the recoverer has nothing that it may do.
     fn from_step(step: &Step) -> Option<Self> {
         match step {
             Step::Adopt { charge } => Some(Self::Adopt(charge.clone())),
@@ -54,7 +54,8 @@ impl Deed {
                 Some(Self::Fail(charge.clone(), reason.clone()))
             }
             Step::HandBack => Some(Self::Charge),
-            // The last two end a payment without a charge, on proof that two people judge.
+            // The last two steps finish a payment without a charge, and need an operator and an
+            // approver.
             Step::Refuse(_)
             | Step::NothingToDo
             | Step::LookUpFirst { .. }
@@ -65,7 +66,7 @@ impl Deed {
     }
 }
 
-/// What the recoverer knows of a record that it left.
+/// What the recoverer remembers about a record that it could not finish yet.
 #[derive(Debug, Default)]
 struct Memory {
     looked_up: Vec<Evidence>,
@@ -73,13 +74,13 @@ struct Memory {
     again: Option<Instant>,
 }
 
-/// A record that was refused is asked about again after this.
+/// The delay before a refused record is looked up again.
 const REFUSED: Seconds = Seconds(60);
-/// So many look-ups of one record are kept: more than two that must agree.
+/// The most look-ups that are kept for a record. It is well above the two that must agree.
 const REMEMBERED: usize = 50;
 
 impl Worker {
-    /// Logs in, and says so where somebody switched it off.
+    /// Connects to the database, and logs a service event if the recoverer is off or down.
     pub(super) async fn start(setup: &Setup) -> Result<Self, LabError> {
         let database = setup
             .options
@@ -106,11 +107,11 @@ impl Worker {
         Ok(Self { flow })
     }
 
-    /// What runs by itself, as long as the tasks live.
+    /// Spawns the recoverer's background tasks, which run until they are dropped.
     pub(super) fn tasks(&self) -> Vec<Task> {
         let options = &self.flow.options;
         let serving = || Task::spawn(self.clone().serve_hand_backs());
-        // The same names every time: whoever comes back goes on with its own turns.
+        // The names are stable, so that a restarted task keeps its assigned records.
         let sweeping = |nth: usize| Task::spawn(self.clone().sweep(format!("{NAME}-{nth}")));
         match options.recoverer {
             Recoverer::On => std::iter::once(serving())
@@ -121,7 +122,7 @@ impl Worker {
         }
     }
 
-    /// Asks the provider about a record as it was read. Written down as a look-up of ours.
+    /// Looks a record up at the provider, and logs the call in `provider_calls`.
     async fn look_up(&self, seen: &Held) -> Result<Evidence, sqlx::Error> {
         let records = &self.flow.records;
         let started_at = records.now().await?;
@@ -148,7 +149,7 @@ impl Worker {
         })
     }
 
-    /// Looks a record up that nobody holds, and asks the product's table what may be done with it.
+    /// Looks up a record that is not leased, and gets its next step from the recovery table.
     async fn judge(
         &self,
         before: &RecordDetail,
@@ -174,7 +175,7 @@ impl Worker {
         Ok(decision)
     }
 
-    /// The product's decision, at the database's clock.
+    /// Applies the recovery table, using the database's clock.
     async fn decide(
         &self,
         before: &RecordDetail,
@@ -192,7 +193,8 @@ impl Worker {
         ))
     }
 
-    /// Does it, with the lease in hand. Every write is fenced, and a charge leaves in time or not at all.
+    /// Performs the action while holding the lease. Every write is fenced, and a charge is sent
+    /// only before its deadline.
     async fn carry_out(
         &self,
         held: &Held,
@@ -221,7 +223,8 @@ impl Worker {
         self.flow.conclude(held, called).await.map(Ok)
     }
 
-    /// How a record ended, whoever ended it; `None` while it has not.
+    /// Describes the outcome of a record, whoever finished it. Returns `None` if it is not
+    /// finished.
     async fn ending(&self, id: &RecordId) -> Result<Option<String>, sqlx::Error> {
         let detail = self.flow.records.facts(id).await?;
         let Some(detail) = detail.filter(|detail| detail.record.status == RecordStatus::Done)
@@ -239,13 +242,13 @@ impl Worker {
         Ok(Some(format!("payment {status}{charge}")))
     }
 
-    /// Notes what it did where the service notes such things.
+    /// Logs an action of the recoverer in `service_events`.
     async fn note(&self, what: &str) -> Result<(), sqlx::Error> {
         self.flow.records.event(NAME, what, NAME, None).await
     }
 }
 
-/// Why a step is not the recoverer's to take.
+/// Explains why the recoverer does not carry out the decision.
 fn left(decision: &Decision) -> String {
     let why = match &decision.step {
         Step::Refuse(refusal) => &refusal.why,

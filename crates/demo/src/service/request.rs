@@ -11,7 +11,7 @@ use super::flow::Flow;
 use super::records::Intent;
 use payments::text;
 
-/// A header that says something.
+/// Returns a header's value, unless it is missing, empty or not text.
 pub(super) fn header<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
     headers
         .get(name)
@@ -19,7 +19,8 @@ pub(super) fn header<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> 
         .filter(|value| !value.is_empty())
 }
 
-/// The first `bytes` bytes of a SHA-256, in hex: a short name or a fingerprint. Parts are told apart.
+/// Returns the first `bytes` bytes of the parts' SHA-256 in hex, for ids and fingerprints. The
+/// parts are separated by newlines.
 pub(super) fn digest(parts: &[&str], bytes: usize) -> String {
     text::hex(
         Sha256::digest(parts.join("\n"))
@@ -28,7 +29,7 @@ pub(super) fn digest(parts: &[&str], bytes: usize) -> String {
     )
 }
 
-/// What `api_requests` keeps of a request. Only payments have more than the first four.
+/// A request as it is logged in `api_requests`. Only payment requests set the optional fields.
 #[derive(Debug, Clone, Copy, Default)]
 pub(super) struct Asked<'a> {
     pub(super) method: &'a str,
@@ -37,7 +38,7 @@ pub(super) struct Asked<'a> {
     pub(super) order: &'a str,
     pub(super) key: Option<&'a str>,
     pub(super) intent: Option<&'a Intent>,
-    /// The scope whose record answered.
+    /// The scope of the record that the response came from.
     pub(super) answered_scope: Option<&'a str>,
 }
 

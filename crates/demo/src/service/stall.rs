@@ -13,19 +13,19 @@ use crate::locked::Locked;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum StallPoint {
-    /// The lease was taken to recover the record, the provider not yet asked.
+    /// The lease has been taken over, but the provider has not been queried yet.
     BeforeLookUp,
     /// The recovery point `provider_called` is written, the call not yet sent.
     BeforeCall,
-    /// The provider has answered, nothing of it is written: "charged, and killed before saving".
+    /// The provider has responded, but the response is not stored yet.
     BeforeSaving,
     /// The recovery point `charged` is written, the outcome not yet stored.
     BeforeFinish,
-    /// The step of a checkout was made, the saga does not say so yet.
+    /// A checkout's stock is reserved, but the saga has not moved on yet.
     AfterReserve,
-    /// The same, of the pivot.
+    /// A checkout's payment is captured, but the saga has not recorded it yet.
     AfterCapture,
-    /// The same, of the last step.
+    /// A checkout's parcel is shipped, but the saga has not recorded it yet.
     AfterShip,
     /// A checkout is about to undo a step.
     BeforeUndone,
@@ -44,7 +44,7 @@ struct Stall {
     woken: Arc<Notify>,
 }
 
-/// Shared by all workers of a service.
+/// The stall point of each order, shared by all workers of a service.
 #[derive(Debug, Clone, Default)]
 pub struct Stalls(Arc<Locked<HashMap<String, Stall>>>);
 
@@ -59,12 +59,12 @@ impl Stalls {
         self.0.with(|all| all.insert(order.to_owned(), stall));
     }
 
-    /// Forgets `order`: later requests pass.
+    /// Removes the stall point of `order`, so that later requests do not hang.
     pub fn release(&self, order: &str) {
         self.0.with(|all| all.remove(order));
     }
 
-    /// Wakes every worker that hangs for `order`, as after a long sleep.
+    /// Wakes one worker that hangs for `order`, and removes the stall point.
     pub fn wake(&self, order: &str) {
         if let Some(stall) = self.0.with(|all| all.remove(order)) {
             stall.woken.notify_one();

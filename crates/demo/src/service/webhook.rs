@@ -25,7 +25,7 @@ use crate::{clock, sign};
 
 pub(super) use apply::Applied;
 
-/// The bodies, by event, and the index that refuses a second application.
+/// The table of webhook bodies, and the unique index that keeps an event from being applied twice.
 pub(super) const TABLES: &str = "
 CREATE TABLE webhook_bodies (
   provider text  NOT NULL,
@@ -35,9 +35,9 @@ CREATE TABLE webhook_bodies (
 );
 CREATE UNIQUE INDEX uq_webhook_applied ON webhook_events (provider, event_id) WHERE applied_at IS NOT NULL;";
 
-/// Nothing a provider has to say is longer, bytes.
+/// The maximum size of a webhook body in bytes.
 const LARGEST: usize = 64 * 1024;
-/// What is noted of the id of an event nobody can vouch for, letters.
+/// The most characters that are stored of each field of an unverified event.
 const LONGEST_ID: usize = 80;
 
 /// An event as it is sent.
@@ -83,13 +83,13 @@ async fn receive(State(flow): State<Arc<Flow>>, headers: HeaderMap, body: Bytes)
             }
         }
     };
-    // 500 makes the provider come again.
+    // A 500 makes the provider retry the delivery.
     work.await
         .unwrap_or_else(|error: sqlx::Error| Answer::internal(&error))
 }
 
 impl Flow {
-    /// A delivery nobody vouches for: noted for whoever looks, never acted upon.
+    /// Records an unverified delivery for inspection. It is never applied.
     async fn note_noise(&self, event: Option<&Event>) -> Result<(), sqlx::Error> {
         let clip = |text: &str| {
             text.chars()
@@ -157,7 +157,7 @@ impl Flow {
     }
 }
 
-/// Marks an event applied: its first delivery, if none is marked yet.
+/// Marks the first verified delivery of an event as applied, unless one is already marked.
 pub(super) async fn mark(connection: &mut PgConnection, event: &str) -> Result<(), sqlx::Error> {
     let marked = sqlx::query(
         "UPDATE webhook_events SET applied_at = clock_timestamp()
@@ -169,7 +169,7 @@ pub(super) async fn mark(connection: &mut PgConnection, event: &str) -> Result<(
     .execute(connection)
     .await;
     match marked {
-        // Another delivery of it was marked at this very moment.
+        // Another delivery of the event was marked concurrently.
         Err(sqlx::Error::Database(error)) if error.is_unique_violation() => Ok(()),
         other => other.map(drop),
     }

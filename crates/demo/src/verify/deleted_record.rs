@@ -1,4 +1,4 @@
-//! A stuck record meets the job that cleans up stuck records.
+//! A clean-up job runs while a record is stuck.
 
 use std::time::Duration;
 
@@ -18,7 +18,7 @@ pub(super) static ROW: Row = Row {
         conduct: ServiceBehaviour::NAIVE_WITH_CRON,
         expected: &["record gone", "retry 200", "2 charges"],
     }),
-    // The correct service has nothing that removes a record: its turn comes and nothing happens.
+    // In the correct service, the job runs but deletes nothing.
     correct: Some(Side {
         conduct: ServiceBehaviour::CORRECT,
         expected: &[

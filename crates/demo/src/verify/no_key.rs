@@ -28,7 +28,7 @@ async fn script(stand: &mut TestRun) -> Result<Seen, LabError> {
     stand.desk().hold(stand.order());
     let first = impatient(stand, 0, 1).await?;
     let retry = impatient(stand, 1, 2).await?;
-    // Slower than the client, not failed: both go through now.
+    // The provider was only slower than the client's timeout, so both charges succeed now.
     stand.let_go().await?;
     stand.settled(2).await;
     let many = stand.desk().charges_for_order(stand.order());
@@ -38,7 +38,8 @@ async fn script(stand: &mut TestRun) -> Result<Seen, LabError> {
     ]))
 }
 
-/// Leaves when its time is over and its call is at the provider: earlier it might not have been sent at all.
+/// Sends a request and gives up after the client's timeout, but not before the call has reached the
+/// provider. Otherwise the call might never be sent.
 async fn impatient(stand: &TestRun, pod: usize, calls: usize) -> Result<Told, LabError> {
     let leave = async {
         tokio::time::sleep(PATIENCE).await;

@@ -1,4 +1,4 @@
-//! The same key for another amount.
+//! A client reuses a key for a different amount.
 
 use std::time::Duration;
 

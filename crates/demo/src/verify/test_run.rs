@@ -16,17 +16,17 @@ use crate::{LabError, http};
 
 /// All clients in the table belong to one tenant.
 const SCOPE: &str = "shop-eu";
-/// Long enough that no lease is over by itself: it is over when a script says so.
+/// A lease that is long enough to expire only when a script expires it.
 const LEASE: Duration = Duration::from_mins(10);
-/// As many connections as the largest crowd has requests for one pod.
+/// The pool size of a pod, which covers the most concurrent requests that a script sends to it.
 const CONNECTIONS: u32 = 12;
-/// The same ids of charges every time.
+/// A fixed seed, so that charge ids are the same on every run.
 const SEED: u64 = 7;
 
 /// A service, its provider and its clients, for one run of one row.
 #[derive(Debug)]
 pub struct TestRun {
-    // Before the provider: nobody may find the thing it talks to gone.
+    // Declared before the provider, so that the service is dropped while the provider still runs.
     service: Service,
     provider: LabProvider,
     client: reqwest::Client,
@@ -44,7 +44,8 @@ pub(super) enum Keyed {
 }
 
 impl TestRun {
-    /// Starts the service; done when every connection of every pod is open. `run` tells one run of a row from another.
+    /// Starts the service and waits until every pod has opened its connections. `run` makes the
+    /// order id and key unique.
     pub(super) async fn open(
         database: &PgConnectOptions,
         row: &Row,
@@ -145,7 +146,8 @@ impl TestRun {
         )))
     }
 
-    /// Goes on when `alone` is done. With a fault that never happens: then a second call is at the provider.
+    /// Waits for `alone`. Returns `None` if a second call reaches the provider first, as happens
+    /// with a flawed service.
     pub(super) async fn until_alone<T>(&self, alone: impl Future<Output = T>) -> Option<T> {
         let desk = self.desk();
         tokio::select! {
@@ -154,7 +156,7 @@ impl TestRun {
         }
     }
 
-    /// Lets the held charges go, and waits until the order has one.
+    /// Releases the held charge requests, and waits until the order has a charge.
     pub(super) async fn let_go(&self) -> Result<(), LabError> {
         self.desk().release(&self.order);
         if self.desk().wait_for_charge(&self.order, LIMIT).await {
@@ -174,7 +176,7 @@ impl TestRun {
         tokio::time::timeout(LIMIT, look).await.ok();
     }
 
-    /// Sends the payment to pod 1, which hangs at `point` and is killed there; says what its client was told.
+    /// Sends the payment to pod 1, kills the pod at `point`, and returns the client's result.
     pub(super) async fn dies_at(&mut self, point: StallPoint) -> Result<Told, LabError> {
         let stalls = self.service.stalls();
         stalls.hang(&self.order, point);
@@ -189,7 +191,8 @@ impl TestRun {
         Ok(asking.await.unwrap_or(Told::Nothing))
     }
 
-    /// Says so when an answer speaks of a charge the provider has for the order.
+    /// Describes whether the charge in a response is one that the provider has for the order.
+    /// Returns `None` if the response names no charge.
     pub(super) fn same_charge(&self, told: &Told) -> Option<String> {
         let charges = self.desk().charges(&self.order);
         let charge = told.charge()?;
@@ -201,7 +204,7 @@ impl TestRun {
         })
     }
 
-    /// An hour without any work on the row's record: its lease is over, if it has one, and it is stuck.
+    /// Backdates the record by an hour, so that any lease has expired and the record is stuck.
     pub(super) async fn an_hour_passes(&self) -> Result<(), LabError> {
         let mut connection = self.database.connect().await?;
         sqlx::query(
@@ -216,7 +219,7 @@ impl TestRun {
         Ok(connection.close().await?)
     }
 
-    /// How the record stands: its status, or that there is none.
+    /// Describes the record's status, or says that the record no longer exists.
     pub(super) async fn record(&self) -> Result<String, LabError> {
         let mut connection = self.database.connect().await?;
         let status: Option<String> =

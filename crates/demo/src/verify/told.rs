@@ -5,29 +5,29 @@ use std::fmt;
 
 use serde_json::Value;
 
-/// One answer, or none.
+/// The result of a client's request.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Told {
-    /// An answer of the service.
+    /// The service responded.
     Answer {
         code: u16,
         /// The body; null when there was none, or nothing in it.
         body: Value,
     },
-    /// The client had waited long enough and left.
+    /// The client timed out.
     GaveUp,
     Nothing,
 }
 
 impl Told {
-    /// The provider's id of the charge the answer speaks of.
+    /// Returns the provider's charge id from the response.
     pub fn charge(&self) -> Option<&str> {
         self.field("charge_id")
             .or_else(|| self.field("id"))
             .and_then(Value::as_str)
     }
 
-    /// The answer, and the amount it speaks of.
+    /// Formats the response together with its amount.
     pub(super) fn with_amount(&self) -> String {
         match self.field("amount") {
             Some(amount) => format!("{self} with amount {amount}"),
@@ -57,12 +57,12 @@ impl fmt::Display for Told {
     }
 }
 
-/// What a client was told, one after the other.
+/// Formats a client's responses in the order in which it received them.
 pub(super) fn in_turn(told: &[String]) -> String {
     told.join(", then ")
 }
 
-/// Which answers there were. How often each depends on who came first.
+/// Lists the distinct responses. Their counts are left out, because they depend on timing.
 pub(super) fn among(told: &[Told]) -> String {
     told.iter()
         .map(Told::to_string)
@@ -72,7 +72,7 @@ pub(super) fn among(told: &[Told]) -> String {
         .join(", ")
 }
 
-/// How many charges the provider counts.
+/// Formats a number of charges.
 pub(super) fn charges(many: usize) -> String {
     if many == 1 {
         "1 charge".to_owned()

@@ -29,7 +29,8 @@ const HALF: usize = 10;
 
 async fn script(stand: &mut TestRun) -> Result<Seen, LabError> {
     stand.desk().hold(stand.order());
-    // A service that checks before it claims has ten that checked before anybody claims. The correct one has no such place.
+    // In a service that checks before it claims, ten requests pass the check before any claims the
+    // key. The correct service never reaches this barrier.
     stand.meetings().call(stand.order(), HALF);
     let mut waiting: FuturesUnordered<_> = (0..HALF)
         .map(|nth| tokio::spawn(stand.pay(nth % 2)))

@@ -24,20 +24,20 @@ pub struct SecondOperator {
     _own: Option<TempDir>,
 }
 
-/// What somebody needs to sit down.
+/// The details that a second console needs to join a demo.
 #[derive(Debug)]
 pub struct JoinInfo {
     /// The address of the database, with the approver's database user.
     pub database: SecretString,
     /// The provider's base URL.
     pub provider: String,
-    /// Whether that provider reads keys: both consoles judge by the same promise.
+    /// Whether the provider honours idempotency keys. Both consoles must assume the same.
     pub keys: Keys,
     /// The name of the first operator. The approver must have another name.
     pub first: String,
 }
 
-/// Why nobody can sit down there.
+/// The reason why a console cannot join a demo.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
 pub enum JoinError {
     /// There is no file.
@@ -52,7 +52,7 @@ pub enum JoinError {
          it. Start your own demo with: unstuck demo"
     )]
     NotYours(String),
-    /// The file is not a seat, or one of another version.
+    /// The file is not a join file, or was written by another version.
     #[error(
         "{0} was not written by this version of unstuck. Start both consoles with the same \
          binary"
@@ -60,7 +60,8 @@ pub enum JoinError {
     NotThisVersion(String),
 }
 
-/// The file as it is written. The policy is not in it: both seats are the same version, which carries it.
+/// The format of the join file. It omits the policy, because both consoles are the same version and
+/// have it built in.
 #[derive(Serialize, Deserialize)]
 struct Written {
     unstuck: String,
@@ -88,7 +89,7 @@ impl SecondOperator {
             first: seat.first.clone(),
         };
         let text = serde_json::to_vec(&written).map_err(std::io::Error::other)?;
-        // New, so that it cannot be a file or a link that somebody put there.
+        // `create_new` refuses a file or link that somebody else has put at this path.
         OpenOptions::new()
             .write(true)
             .create_new(true)
@@ -98,7 +99,7 @@ impl SecondOperator {
         Ok(Self { file, _own: own })
     }
 
-    /// The directory that `unstuck demo --join` is told.
+    /// The directory to pass to `unstuck demo --join`.
     pub fn directory(&self) -> &Path {
         self.file.parent().unwrap_or(&self.file)
     }
@@ -106,16 +107,16 @@ impl SecondOperator {
 
 impl Drop for SecondOperator {
     fn drop(&mut self) {
-        // Gone already when its server was first.
+        // The file is already gone if the server's directory was removed first.
         let _ = fs::remove_file(&self.file);
     }
 }
 
 impl JoinInfo {
-    /// Finds the seat in a directory.
+    /// Reads the join file in a directory.
     ///
     /// # Errors
-    /// [`JoinError`], in words for whoever typed the directory.
+    /// [`JoinError`], whose message is meant for the user.
     pub fn find(directory: &Path) -> Result<Self, JoinError> {
         let file = directory.join(FILE);
         let name = || file.display().to_string();

@@ -5,10 +5,11 @@ use sqlx::postgres::PgConnectOptions;
 
 use crate::cluster::{Cluster, ClusterError, LabDatabase, Login};
 
-/// Whose console a login is for, by the group `queries/install` grants its rights to.
+/// The role of a console's database user. Each is a group that `queries/install` grants privileges
+/// to.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Role {
-    /// Who looks up, resumes, holds and asks.
+    /// Looks up, resumes and holds payments, and requests approvals.
     Operator,
     /// Approves or refuses operators' requests.
     Approver,
@@ -30,7 +31,7 @@ impl Role {
     }
 }
 
-/// What the console calls itself to the server.
+/// The console's `application_name`.
 const APPLICATION: &str = "unstuck";
 
 /// A login role and the ways to connect as it.
@@ -61,7 +62,8 @@ impl ConsoleLogin {
     }
 }
 
-/// Over loopback on our own server; the way we came on somebody else's.
+/// Builds the login's URL. It uses loopback for the demo's own server, and the configured address
+/// for an external one.
 fn url(
     database: &LabDatabase,
     cluster: &Cluster,

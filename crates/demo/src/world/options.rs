@@ -10,10 +10,10 @@ use crate::traffic::TrafficRate;
 
 /// The environment name of the demo's databases. Confirmation phrases begin with it.
 pub const ENVIRONMENT: &str = "demo";
-/// The kind of environment that is.
+/// The environment kind of the demo's databases.
 pub const ENVIRONMENT_KIND: &str = "demo";
 
-/// How to start a world.
+/// The options for starting a demo.
 #[derive(Debug, Clone)]
 pub struct WorldOptions {
     /// The incident to produce, or `None` for an ordinary day.
@@ -23,13 +23,13 @@ pub struct WorldOptions {
     /// The number of pods. An incident needs two.
     pub pods: usize,
     pub traffic: TrafficRate,
-    /// What kind of provider it has; the service knows.
+    /// The provider's features. The service is configured to match them.
     pub provider: ProviderFeatures,
-    /// What there is beside payments; an incident adds what it needs.
+    /// The optional systems to run. An incident adds those that it needs.
     pub systems: Vec<System>,
     /// The time before the incident begins.
     pub calm: Duration,
-    /// How long a lease lives: what "stuck" counts from.
+    /// The duration of a lease. A record can only count as stuck after its lease has expired.
     pub lease: Duration,
     /// How long a pod waits for the provider.
     pub provider_timeout: Duration,

@@ -8,19 +8,19 @@ use sqlx::postgres::PgPool;
 use super::{Basket, Step};
 use crate::service::request::digest;
 
-/// How a saga stands.
+/// The state of a saga.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, sqlx::Type)]
 #[sqlx(type_name = "text", rename_all = "snake_case")]
 pub(in crate::service) enum Saga {
     Running,
-    /// Going back: a step before the pivot failed for good.
+    /// The saga is being rolled back, because a step before the pivot failed permanently.
     Undoing,
     Shipped,
     Cancelled,
 }
 
 impl Saga {
-    /// What a customer reads.
+    /// Returns the status text that customers see.
     pub(super) fn for_customers(self) -> &'static str {
         match self {
             Self::Running => "being prepared",
@@ -44,7 +44,7 @@ pub(in crate::service) struct Checkout {
 }
 
 impl Checkout {
-    /// Writes the saga and its steps, or finds them there.
+    /// Inserts the saga and its steps unless they exist, and returns the saga.
     pub(super) async fn begin(
         pool: &PgPool,
         scope: &str,
@@ -79,7 +79,7 @@ impl Checkout {
         found.bind(scope).bind(id).fetch_one(pool).await
     }
 
-    /// Takes the saga whose turn it is, for so long; several workers take different ones.
+    /// Leases the next saga that is due. Concurrent workers get different sagas.
     pub(in crate::service) async fn next(
         pool: &PgPool,
         lease: Duration,
@@ -93,7 +93,7 @@ impl Checkout {
         taken.bind(lease.as_secs_f64()).fetch_optional(pool).await
     }
 
-    /// Gives it back until its next turn.
+    /// Releases the saga and schedules its next attempt after `pause`.
     pub(in crate::service) async fn wait(
         &self,
         pool: &PgPool,
@@ -110,7 +110,7 @@ impl Checkout {
             .map(drop)
     }
 
-    /// The whole saga changes its state.
+    /// Sets the saga's state and resets its attempt counter.
     pub(in crate::service) async fn turn(
         &self,
         to: impl PgExecutor<'_>,
@@ -140,7 +140,8 @@ impl Checkout {
         steps.bind(&self.saga_id).fetch_all(pool).await
     }
 
-    /// A step changes its status. That it is what it was already is no movement: rule I13 counts from the last one.
+    /// Sets the status of a step. An unchanged status keeps its `updated_at`, because rule I13
+    /// measures the time since the last real change.
     pub(in crate::service) async fn step(
         &self,
         to: impl PgExecutor<'_>,

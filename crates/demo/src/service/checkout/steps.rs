@@ -16,30 +16,30 @@ use crate::service::request::digest;
 #[sqlx(type_name = "text", rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
 pub(in crate::service) enum Step {
-    /// Goods are put aside. Can be undone.
+    /// Reserves the stock. This step can be undone.
     Reserve,
-    /// The money is taken: the pivot.
+    /// Charges the customer. This is the pivot, after which nothing is undone.
     Capture,
-    /// The parcel goes out. Tried until it succeeds.
+    /// Ships the parcel. This step is retried until it succeeds.
     Ship,
 }
 
-/// How a step ended this time.
+/// The result of one attempt at a step.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub(in crate::service) enum Ended {
     Done,
-    /// Not known, or not now: the same step again later, under the same key.
+    /// The outcome is unknown or the failure is temporary. The step is retried with the same key.
     Again,
     Refused(String),
 }
 
 impl Checkout {
-    /// The key a step is called under, on every attempt.
+    /// Returns the step's idempotency key, which is the same on every attempt.
     fn step_key(&self, step: Step) -> String {
         format!("{}:{}", self.saga_id, <&str>::from(step))
     }
 
-    /// Puts the goods aside, once.
+    /// Reserves the stock. Repeating the call has no effect.
     pub(in crate::service) async fn reserve(&self, pool: &PgPool) -> Result<Ended, sqlx::Error> {
         let mut tx = pool.begin().await?;
         if !self
@@ -66,7 +66,7 @@ impl Checkout {
         Ok(Ended::Done)
     }
 
-    /// Puts the goods back, once. Refuses past the pivot, whoever asks.
+    /// Releases the reserved stock, at most once. It always refuses once the payment is captured.
     pub(in crate::service) async fn release(&self, pool: &PgPool) -> Result<Ended, sqlx::Error> {
         let mut tx = pool.begin().await?;
         let captured = sqlx::query_scalar(
@@ -94,7 +94,7 @@ impl Checkout {
         Ok(Ended::Done)
     }
 
-    /// Whether this step key moves goods for the first time.
+    /// Records a stock movement. Returns false if `step_key` already has one.
     async fn move_stock(
         &self,
         tx: &mut PgConnection,
@@ -113,7 +113,8 @@ impl Checkout {
         Ok(first.rows_affected() == 1)
     }
 
-    /// Takes the money, through the front door: a payment under the step's key, with all that protects one.
+    /// Charges the customer through the normal payment flow and its safeguards, using the step's
+    /// key.
     pub(in crate::service) async fn capture(&self, flow: &Flow) -> Result<Ended, sqlx::Error> {
         let (key, basket) = (self.step_key(Step::Capture), self.basket.clone());
         let hashed = [
@@ -140,7 +141,7 @@ impl Checkout {
                 let why = answer.body.pointer("/error/code").and_then(Value::as_str);
                 Ended::Refused(why.unwrap_or("declined").to_owned())
             }
-            // 409, 503: not known. Nothing is undone on a guess.
+            // After a 409 or a 503 the outcome is unknown, so nothing may be undone yet.
             _ => Ended::Again,
         })
     }

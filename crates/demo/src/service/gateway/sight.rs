@@ -37,7 +37,7 @@ impl Gateway {
         if let Some(provider_ref) = &record.provider_ref {
             match self.read(provider_ref).await {
                 Ok(charge) => found.push(charge),
-                // The provider's own "no such charge".
+                // The provider reports that it has no charge with this id.
                 Err(Called::Broken {
                     http: Some(StatusCode::NOT_FOUND),
                 }) => {}

@@ -18,7 +18,7 @@ pub(super) const JOB: Routine = Routine {
 
 async fn pass(flow: &Flow) -> Result<JobReport, LabError> {
     let mut report = JobReport::default();
-    // A worker that dies gives its saga back by itself, after as long as a payment's lease.
+    // Sagas are leased for as long as payments, so a dead worker's saga becomes available again.
     while let Some(checkout) = Checkout::next(&flow.records.pool, flow.options.lease).await? {
         report.seen += 1;
         let moved = match checkout.state {
@@ -31,7 +31,7 @@ async fn pass(flow: &Flow) -> Result<JobReport, LabError> {
     Ok(report)
 }
 
-/// Whether the saga reached its end, or turned round.
+/// Runs the remaining steps. Returns whether the saga finished or began to roll back.
 async fn forward(flow: &Flow, checkout: &Checkout) -> Result<bool, LabError> {
     let pool = &flow.records.pool;
     for (step, _) in checkout
@@ -69,7 +69,7 @@ async fn forward(flow: &Flow, checkout: &Checkout) -> Result<bool, LabError> {
     Ok(true)
 }
 
-/// Only a reservation can be undone. Of the later steps nothing was taken, or nothing was sent.
+/// Rolls a saga back. Only the reservation needs undoing, because nothing was charged or shipped.
 async fn back(flow: &Flow, checkout: &Checkout) -> Result<bool, LabError> {
     let pool = &flow.records.pool;
     let reserved = |(step, status): &(Step, String)| {
@@ -82,7 +82,8 @@ async fn back(flow: &Flow, checkout: &Checkout) -> Result<bool, LabError> {
             .pass(&checkout.basket.order_id, StallPoint::BeforeUndone)
             .await;
         if let Ended::Refused(_) = checkout.release(pool).await? {
-            // Cannot happen unless somebody else captured meanwhile: forward again.
+            // Another worker has captured the payment in the meantime, so the saga must go forward
+            // again.
             let mut tx = pool.begin().await?;
             checkout.step(&mut *tx, Step::Reserve, "done").await?;
             checkout.turn(&mut *tx, Saga::Running, None).await?;

@@ -15,7 +15,7 @@ pub(super) const JOB: Routine = Routine {
     pass: |flow| pass(flow).boxed(),
 };
 
-/// Removes what has been stuck for 8 seconds, and notes it as such jobs do.
+/// Deletes records that have been stuck for 8 seconds, and logs a service event.
 const STUCK: &str = "
     WITH removed AS (
       DELETE FROM idempotency_keys
@@ -25,7 +25,7 @@ const STUCK: &str = "
       SELECT clock_timestamp(), 'sweeper', 'removed ' || count(*) || ' stuck keys', 'cron' FROM removed HAVING count(*) > 0
     )
     SELECT count(*) FROM removed";
-/// Removes what has been done for 5 seconds.
+/// Deletes records that have been finished for 5 seconds.
 const FINISHED: &str = "
     WITH removed AS (
       DELETE FROM idempotency_keys WHERE status = 'done' AND updated_at <= clock_timestamp() - interval '5 seconds' RETURNING 1

@@ -18,7 +18,7 @@ pub(super) const JOB: Routine = Routine {
     pass: |flow| pass(flow).boxed(),
 };
 
-/// How long the provider may take for its reports.
+/// The timeout for fetching the provider's reports.
 const PATIENCE: Duration = Duration::from_secs(10);
 
 #[derive(Debug, Deserialize)]
@@ -36,7 +36,8 @@ struct Report {
 const LAST: &str =
     "SELECT report FROM settlement_lines WHERE provider = $1 ORDER BY id DESC LIMIT 1";
 
-/// Keeps a report whole and judges it, or does neither. A charge of a payment that is not final yet is no difference.
+/// Stores a report and compares it with the payments, atomically. A charge whose payment is not
+/// final yet does not count as a discrepancy.
 const IMPORT: &str = "
     WITH line AS (
       SELECT * FROM jsonb_to_recordset($3) AS l(type text, charge text, reference text, amount bigint, currency text, at bigint)

@@ -5,7 +5,8 @@ use crate::service::flaw::Flaw;
 use crate::service::options::PROVIDER;
 
 impl Records {
-    /// The request under the scope whose record it will find: its own, or with a global key whoever's came first.
+    /// Returns the request with the scope whose record it will use. That is its own scope or, with
+    /// the global key flaw, the first scope that used the key.
     pub(in crate::service) async fn placed(&self, intent: &Intent) -> Sql<Intent> {
         let mut placed = intent.clone();
         if self.conduct.has(Flaw::GlobalKey) {
@@ -21,7 +22,7 @@ impl Records {
         Ok(placed)
     }
 
-    /// A pending payment and its provider call, and no record.
+    /// Inserts a pending payment and its provider call, without an idempotency record.
     pub(in crate::service) async fn open_bare(&self, intent: &Intent) -> Sql<(Held, i64)> {
         let held = intent.held(0);
         let mut tx = self.pool.begin().await?;
@@ -33,14 +34,14 @@ impl Records {
         Ok((held, call))
     }
 
-    /// How the payment ended, and its event.
+    /// Stores the payment's outcome and its outbox event.
     pub(in crate::service) async fn close_bare(&self, held: &Held, outcome: &Outcome) -> Sql<()> {
         let mut tx = self.pool.begin().await?;
         self.end_payment(&mut tx, held, outcome).await?;
         tx.commit().await
     }
 
-    /// The record, when all is over. Whoever stores first is remembered.
+    /// Inserts the finished record after the charge. If several requests do so, the first one wins.
     pub(in crate::service) async fn store_done(
         &self,
         intent: &Intent,

@@ -12,9 +12,10 @@ use crate::service::gateway::Called;
 pub(in crate::service) enum NotSent {
     /// The lease has expired or belongs to another worker, or the retry request has expired.
     TooLate,
-    /// The provider may have forgotten the key: with it, a charge could be a second one.
+    /// The key may have expired at the provider, so sending it again could charge twice.
     KeyTooOld,
-    /// The provider reads no keys and was asked before: another charge would be a second one.
+    /// The provider ignores keys and has already been sent this charge, so a retry could charge
+    /// twice.
     AskedBefore,
 }
 
@@ -34,7 +35,7 @@ impl NotSent {
 }
 
 impl Records {
-    /// Writes `provider_called` before the first byte goes out, and the call itself.
+    /// Stores the recovery point `provider_called` and logs the call, before the request is sent.
     pub(in crate::service) async fn about_to_charge(
         &self,
         held: &Held,
@@ -48,7 +49,8 @@ impl Records {
         if Guarded::by(&ours.bind(held.not_after).execute(&mut *tx).await?) == Guarded::Overtaken {
             return Ok(Err(NotSent::TooLate));
         }
-        // The record's own birth lies when the record was lost and made again: whatever knows the key counts.
+        // A record that was deleted and recreated looks younger than its key, so use the earliest
+        // row of any table that has the key.
         let known: bool = sqlx::query_scalar(
             "SELECT CASE WHEN $3::float8 IS NULL
                THEN NOT EXISTS (SELECT 1 FROM provider_calls c WHERE c.scope = k.scope AND c.key = k.key AND c.purpose = 'charge')

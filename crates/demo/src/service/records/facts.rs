@@ -21,7 +21,7 @@ impl Records {
         facts(&mut connection, id).await
     }
 
-    /// The database's clock: what leases, look-ups and decisions are timed by.
+    /// Reads the database's clock, which times all leases, look-ups and decisions.
     pub(in crate::service) async fn now(&self) -> Sql<Instant> {
         sqlx::query_scalar("SELECT clock_timestamp()")
             .fetch_one(&self.pool)
@@ -29,7 +29,7 @@ impl Records {
     }
 }
 
-/// The same inside a transaction.
+/// Reads the record on the given connection, which may be in a transaction.
 pub(super) async fn facts(
     connection: &mut PgConnection,
     id: &RecordId,
@@ -43,7 +43,8 @@ pub(super) async fn facts(
 }
 
 impl Held {
-    /// The record as it was seen, by somebody who did not take it; `None` when it has no payment or no provider key.
+    /// Converts a record that was read without taking its lease. Returns `None` if it has no
+    /// payment or no provider key.
     pub(in crate::service) fn seen(detail: &RecordDetail) -> Option<Self> {
         let record = &detail.record;
         let money = record.money.as_ref()?;

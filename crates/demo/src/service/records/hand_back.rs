@@ -22,7 +22,7 @@ pub(in crate::service) struct HandBack {
     /// The record's attempt when the retry was requested. Claiming the request increments it.
     pub(in crate::service) attempt: i64,
     pub(in crate::service) not_after: Instant,
-    /// Who took it; `None` while it waits.
+    /// The worker that claimed the request, or `None` while it is unclaimed.
     pub(in crate::service) worker: Option<String>,
 }
 
@@ -35,7 +35,8 @@ impl HandBack {
 /// The result of claiming a retry request.
 #[derive(Debug)]
 pub(in crate::service) enum Take {
-    /// Ours: the record as it was before, and our lease.
+    /// The request was claimed. This holds the record as it was before the claim, and the new
+    /// lease.
     Taken(Box<(RecordDetail, Held)>),
     /// Another worker holds the record or the log. The request still waits.
     Later,
@@ -71,13 +72,14 @@ impl Records {
         .await
     }
 
-    /// What waits, the oldest first.
+    /// Lists the unclaimed retry requests, oldest first.
     pub(in crate::service) async fn waiting(&self) -> Sql<Vec<HandBack>> {
         let waiting = "SELECT id, scope, key, attempt, NULL::text AS worker, not_after FROM unstuck.recoverer_waiting()";
         sqlx::query_as(waiting).fetch_all(&self.pool).await
     }
 
-    /// What this login took and did not end: the work of one that was killed, or of a call whose answer was lost.
+    /// Lists the retry requests that this login claimed but did not close, because the worker was
+    /// killed or a response was lost.
     pub(in crate::service) async fn unfinished(&self) -> Sql<Vec<HandBack>> {
         let unfinished =
             "SELECT id, scope, key, attempt, worker, not_after FROM unstuck.recoverer_unfinished()";
@@ -114,7 +116,7 @@ impl Records {
                 Take::Refused(why.unwrap_or_default())
             });
         }
-        // The function locked the record and its payments: this is how they were before our own take.
+        // The function has locked the record and its payments. Read them before taking the lease.
         let before = facts(&mut tx, &wanted.record()).await?;
         let held = match i32::try_from(wanted.attempt) {
             Ok(attempt) => {
@@ -132,7 +134,7 @@ impl Records {
         Ok(Take::Taken(Box::new((before, held))))
     }
 
-    /// Says what became of it; the function's answer: `done`, `refused`, or `conflict` when the log is busy.
+    /// Closes a retry request. Returns `done`, `refused`, or `conflict` if the audit log is busy.
     pub(in crate::service) async fn end_hand_back(
         &self,
         ended: &HandBack,
@@ -155,7 +157,7 @@ fn evidence(row: &sqlx::postgres::PgRow) -> Sql<Evidence> {
     let observed: Value = row.try_get("observed")?;
     let why = String::new();
     let outcome = match outcome.as_str() {
-        // What cannot be read is no charge we know, and no absence either.
+        // Evidence that cannot be parsed proves neither a charge nor its absence.
         "found" => serde_json::from_value(observed).map_or_else(
             |error| LookupOutcome::Unreachable {
                 why: error.to_string(),

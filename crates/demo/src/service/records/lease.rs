@@ -11,7 +11,8 @@ use crate::service::options::PROVIDER;
 use payments::record::RecordDetail;
 
 impl Records {
-    /// Wins the unique constraint, or does not: then nothing is written.
+    /// Claims the key by inserting its record. If the key exists, writes nothing and returns
+    /// `None`.
     pub(in crate::service) async fn claim(&self, intent: &Intent) -> Sql<Option<Held>> {
         let held = intent.held(1);
         let mut tx = self.pool.begin().await?;
@@ -64,7 +65,8 @@ impl Records {
         }))
     }
 
-    /// Takes an expired lease: one winner, by the attempt seen.
+    /// Takes over an expired lease if the attempt is still `seen_attempt`, so only one worker can
+    /// succeed.
     pub(in crate::service) async fn take(
         &self,
         scope: &str,
@@ -80,7 +82,8 @@ impl Records {
         Ok(held)
     }
 
-    /// The same for a decision that was made before: only if nothing changed since the record was read.
+    /// Takes over an expired lease only if the record is unchanged since it was read for a
+    /// decision.
     pub(in crate::service) async fn take_as_seen(&self, seen: &RecordDetail) -> Sql<Option<Held>> {
         let id = &seen.record.id;
         let (scope, key) = (id.scope.as_str(), id.key.as_str());
@@ -136,7 +139,7 @@ impl Records {
         Ok(taken)
     }
 
-    /// Gives a lease back that nothing came of. The attempt stays: what was taken was taken.
+    /// Releases an unused lease. The attempt counter is not decremented.
     pub(in crate::service) async fn give_back(&self, held: &Held, why: &str) -> Sql<()> {
         let mut tx = self.pool.begin().await?;
         let given = held.query(
@@ -159,7 +162,7 @@ impl Records {
             .await
     }
 
-    /// Another payment that carries a charge; one charge pays for one payment.
+    /// Finds another payment that already has this charge. A charge may belong to only one payment.
     pub(in crate::service) async fn owner_of(
         &self,
         held: &Held,

@@ -1,4 +1,4 @@
-//! The single rows a step is made of, each written inside the step's transaction.
+//! Writes to single rows, each of which runs inside the transaction of a larger step.
 
 use std::time::Duration;
 
@@ -30,7 +30,8 @@ impl Records {
         Ok(())
     }
 
-    /// Moves a payment along a legal edge. One that stands there already stays, and only a new one becomes pending.
+    /// Changes a payment's status and logs the transition, unless it already has that status. Only
+    /// a `created` payment can become `pending`.
     pub(super) async fn move_payment(
         &self,
         tx: &mut PgConnection,
@@ -60,7 +61,7 @@ impl Records {
         Ok(())
     }
 
-    /// The payment as the operation ended, and the event that says so.
+    /// Stores the payment's outcome and its outbox event.
     pub(super) async fn end_payment(
         &self,
         tx: &mut PgConnection,
@@ -114,7 +115,7 @@ impl Records {
         Ok(())
     }
 
-    /// Writes a call to the provider down, before it leaves. `purpose`: `charge` or `lookup`.
+    /// Logs a call to the provider before it is sent. `purpose` is `charge` or `lookup`.
     pub(in crate::service) async fn begin_call(
         &self,
         tx: impl PgExecutor<'_>,
@@ -137,7 +138,7 @@ impl Records {
         .await
     }
 
-    /// Notes something that happened to the service, and when it happens again if that is known.
+    /// Records a service event, with the time of its next occurrence if that is known.
     pub(in crate::service) async fn event(
         &self,
         kind: &str,

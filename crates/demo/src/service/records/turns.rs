@@ -1,8 +1,7 @@
-//! Assigns each expired record to one sweeper until that sweeper stops, so that sweepers do not
-//! collide.
+//! Assigns each expired record to one recoverer task (a sweeper) until that task stops.
 //!
-//! A turn is not a lease: it says who looks a record up, not who may change it. It stays with one
-//! sweeper, because a look-up is proof only together with an earlier one.
+//! An assignment, or turn, is not a lease. It decides who looks a record up, not who may change it.
+//! It stays with one task, because a look-up is proof only together with an earlier one.
 
 use super::{Records, Sql};
 use payments::ids::RecordId;
@@ -17,16 +16,18 @@ CREATE TABLE sweep_turns (
   PRIMARY KEY (scope, key)
 );";
 
-/// A sweeper that has not been heard of for so long, in seconds, is gone.
+/// The seconds after which an assignment expires unless it is renewed.
 const TURN: f64 = 30.0;
-/// So many records at most a sweeper takes on in one round, so that the others have some, too.
+/// The most records that one task claims in a round, so that the work is shared.
 const AT_ONCE: i64 = 10;
 
 impl Records {
-    /// Takes on expired records that are nobody's turn, and names all that are this sweeper's, the oldest first.
+    /// Claims unassigned expired records, and returns all records assigned to `sweeper`, oldest
+    /// first.
     pub(in crate::service) async fn turns(&self, sweeper: &str) -> Sql<Vec<RecordId>> {
         let mut tx = self.pool.begin().await?;
-        // SKIP LOCKED passes by what another sweeper is taking on, and what a client or a person is changing.
+        // SKIP LOCKED skips records that another task is claiming or that a client or an operator
+        // is changing.
         sqlx::query(
             "INSERT INTO sweep_turns (scope, key, sweeper, until)
              SELECT d.scope, d.key, $1, clock_timestamp() + make_interval(secs => $2)

@@ -17,7 +17,8 @@ use payments::recovery::{Decision, Step};
 
 /// The channel on which retry requests are announced.
 const CHANNEL: &str = "unstuck_resume";
-/// An announcement can get lost with its connection: what waits is asked for as well.
+/// The interval for polling retry requests, because a notification is lost if its connection
+/// breaks.
 const EVERY: Duration = Duration::from_secs(2);
 
 impl Worker {
@@ -80,14 +81,16 @@ impl Worker {
             .stalls
             .pass(&held.order, StallPoint::BeforeLookUp)
             .await;
-        // The people's look-ups and our own, on the record as it was before our take.
+        // Decide from the operators' look-ups and a new one, using the record as it was before the
+        // lease.
         let mut evidence = records.looked_up(asked.id).await?;
         evidence.push(self.look_up(&held).await?);
         let decision = self.decide(&before, &evidence).await?;
         self.go(asked, &held, &decision).await
     }
 
-    /// Does what was decided about a record whose lease is ours, and says how it ended.
+    /// Carries out the decision on a leased record, and closes the retry request if it has an
+    /// outcome.
     async fn go(
         &self,
         asked: &HandBack,
@@ -120,13 +123,14 @@ impl Worker {
                     self.end(asked, Ending::Finished, &format!("{how}: {ending}"))
                         .await
                 }
-                // Not ended: it is followed up when the lease is over.
+                // The request stays open, and is followed up when the lease expires.
                 Recovered::Left(_) | Recovered::Unknown => Ok(()),
             },
         }
     }
 
-    /// What was taken and has not ended: its worker died, or its call had no answer.
+    /// Follows up a claimed request that is still open because its worker died or its call got no
+    /// response.
     async fn follow_up(&self, asked: &HandBack, memory: &mut Memory) -> Result<(), sqlx::Error> {
         let records = &self.flow.records;
         if let Some(ending) = self.ending(&asked.record()).await? {
@@ -157,7 +161,8 @@ impl Worker {
                 .await;
         };
         let decision = self.judge(&before, &seen, memory).await?;
-        // A charge is still what was approved only if nobody but the worker that died took the record since.
+        // The approval covers a charge only if no other worker has taken the record since the
+        // request was claimed.
         let same = before
             .record
             .attempt
@@ -193,14 +198,16 @@ impl Worker {
         }
     }
 
-    /// Gives the lease back, so that a person need not wait for its end.
+    /// Refuses the request and releases the lease, so that an operator need not wait for it to
+    /// expire.
     async fn refuse(&self, asked: &HandBack, held: &Held, why: &str) -> Result<(), sqlx::Error> {
         self.flow.records.give_back(held, why).await?;
         self.end(asked, Ending::Refused, why).await
     }
 
     async fn end(&self, asked: &HandBack, how: Ending, detail: &str) -> Result<(), sqlx::Error> {
-        // Ended by somebody else, or the log is busy and it comes again: nothing to tell.
+        // Log no event if another worker closed the request, or if the audit log is busy and
+        // closing will be retried.
         if self.flow.records.end_hand_back(asked, how, detail).await? != "done" {
             return Ok(());
         }
@@ -213,7 +220,7 @@ impl Worker {
     }
 }
 
-/// One that cannot be served now keeps nobody waiting: it comes again.
+/// Logs the error of one request so that the others can proceed. The next round tries it again.
 fn skipped(asked: &HandBack, ended: Result<(), sqlx::Error>) {
     if let Err(error) = ended {
         tracing::debug!(%error, hand_back = asked.id, "a retry request could not be handled");

@@ -16,7 +16,7 @@ use payments::ids::RecordId;
 
 const EVERY: Duration = Duration::from_secs(5);
 
-/// What one look at a record came to.
+/// The result of one attempt to recover a record.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Recovered {
     /// This recoverer finished the record.
@@ -28,7 +28,8 @@ pub enum Recovered {
 }
 
 impl Worker {
-    /// Sweeps for ever, beside other sweepers of other names.
+    /// Runs the periodic pass until the task is stopped. Each concurrent task needs its own
+    /// `sweeper` name.
     pub(in crate::service) async fn sweep(self, sweeper: String) {
         let mut known = HashMap::new();
         loop {
@@ -81,7 +82,7 @@ impl Worker {
             .await
     }
 
-    /// One look at one record, now, as a round would.
+    /// Tries to recover one record now, as the periodic pass would.
     pub(in crate::service) async fn recover(
         &self,
         id: &RecordId,
@@ -129,7 +130,7 @@ impl Worker {
 }
 
 impl Recovered {
-    /// What a client would have been told, told to the recoverer.
+    /// Derives the result from the response that a client would have received.
     pub(super) fn by(answer: &Answer) -> Self {
         match answer.code {
             StatusCode::CREATED | StatusCode::PAYMENT_REQUIRED => Self::Finished,

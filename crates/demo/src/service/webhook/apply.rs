@@ -11,14 +11,14 @@ use crate::service::flow::Flow;
 use crate::service::gateway::{Called, judge};
 use crate::service::options::PROVIDER;
 
-/// What became of it.
+/// The result of applying an event.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(in crate::service) enum Applied {
     /// The payment is final now.
     Changed,
     /// The database already agrees, or the event is not final.
     Nothing,
-    /// Not yet, or not without a person: why.
+    /// The event has to wait, or needs an operator. The value is the reason.
     Kept(&'static str),
 }
 
@@ -38,7 +38,8 @@ struct Ours {
 }
 
 impl Ours {
-    /// What becomes of a charge that says the payment is `wanted`; `None`: it finishes the payment.
+    /// Checks an event that reports the status `wanted`. Returns `None` if it may finish the
+    /// payment.
     fn judge(&self, event: &Event, wanted: &str) -> Option<Applied> {
         let charge = &event.data.object;
         let refunded = charge.refunded > Some(0) || event.kind == "charge.refunded";
