@@ -139,7 +139,8 @@ impl Instruction {
         })
     }
 
-    /// The heading of its sentences. Beside a command they are an alternative, so that nobody takes the step twice.
+    /// Returns the heading for the instructions. If there is a command, it presents them as an
+    /// alternative, so that nobody takes the step twice.
     pub fn heading(&self) -> &'static str {
         if self.command.is_some() {
             "OR MANUALLY"

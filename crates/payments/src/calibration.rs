@@ -50,7 +50,8 @@ pub struct CalibrationReport {
 }
 
 impl CalibrationReport {
-    /// Whether it can still be used. A failure may be an outage and the first payment may arrive, so only a success lasts a day.
+    /// Whether the report is still valid. A success lasts a day. Other results last a minute,
+    /// because an outage may end or the first payment may arrive.
     pub fn is_current(&self, now: Instant) -> bool {
         let life = match self.calibration {
             Calibration::Confirmed => Seconds(86_400),

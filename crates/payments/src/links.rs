@@ -136,7 +136,7 @@ pub fn learn_link(samples: &[(&LinkFields, &str)]) -> Option<String> {
         .cloned()
 }
 
-/// Whether a field that matched a column may be trusted without a person's word.
+/// Whether a field that matched a column can be trusted without the user's confirmation.
 ///
 /// Row numbers of different tables often run in step, as when each order has had one payment. A field that holds small numbers
 /// therefore also needs a name that suits the column.

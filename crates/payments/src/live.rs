@@ -1,7 +1,8 @@
-//! Live reconciliation: a provider's charges and our payment rows, compared in both directions.
+//! Live reconciliation compares a provider's charges with our payment rows, in both directions.
 //!
-//! [`State`] is the state machine, and everything that is kept between runs. A [`Round`] is one visit to the provider. It names its
-//! next [`Step`]; the caller does the reading and hands the results back. Nothing here does IO or reads a clock.
+//! [`State`] is the state machine, and holds everything that is saved between runs. A [`Round`] is
+//! one series of requests to the provider. It returns its next [`Step`], and the caller performs
+//! the IO and passes in the results. Nothing here does IO or reads a clock.
 
 mod coverage;
 mod filter;

@@ -169,7 +169,7 @@ fn suspicious(text: &str) -> bool {
     }
 }
 
-/// The check digit of card numbers (Luhn), and their beginnings.
+/// Whether the text has 13 to 19 digits and passes the Luhn check.
 fn is_card(text: &str) -> bool {
     let digits: Vec<u32> = text.chars().filter_map(|c| c.to_digit(10)).collect();
     let sum: u32 = digits

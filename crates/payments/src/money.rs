@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 pub struct Currency(String);
 
 impl Currency {
-    /// Takes the code as it is; letters are compared in upper case, as ISO writes them.
+    /// Trims the code and converts it to upper case, without validating it.
     pub fn new(code: impl AsRef<str>) -> Self {
         Self(code.as_ref().trim().to_ascii_uppercase())
     }
@@ -29,8 +29,8 @@ impl Currency {
 
     /// Returns the number of decimal places of the currency in ISO 4217.
     ///
-    /// `None` for a code that ISO does not list, or that has no minor unit: then amounts are
-    /// shown in minor units and said to be so.
+    /// It is `None` for a code that ISO does not list or that has no minor unit. Such amounts are
+    /// shown in minor units, with a label.
     pub fn exponent(&self) -> Option<u32> {
         iso_currency::Currency::from_code(&self.0)?
             .exponent()
@@ -58,7 +58,7 @@ pub enum MoneyError {
     /// Amounts of different currencies are listed side by side, never added.
     #[error("{0} and {1} cannot be added")]
     CurrenciesDiffer(Currency, Currency),
-    /// The sum does not fit: the inputs cannot be real money.
+    /// The sum overflows, which no real amounts can cause.
     #[error("the sum is larger than any real amount of money")]
     TooLarge,
 }
@@ -72,8 +72,9 @@ impl Money {
         }
     }
 
-    /// An amount in whole units: `unscaled` with `scale` digits behind the point. `None` when that is no whole number
-    /// of minor units, or ISO does not say how many there are.
+    /// Converts an amount in major units, given as `unscaled` with `scale` decimal places. Returns
+    /// `None` if it is not a whole number of minor units, or if ISO 4217 gives the currency no
+    /// exponent.
     pub fn from_whole(unscaled: i128, scale: u32, currency: impl AsRef<str>) -> Option<Self> {
         let currency = Currency::new(currency);
         let shifted = unscaled.checked_mul(10_i128.checked_pow(currency.exponent()?)?)?;
@@ -86,7 +87,7 @@ impl Money {
         })
     }
 
-    /// The same from a number as it is written: `9999.99`.
+    /// Parses an amount in major units, such as `9999.99`.
     pub fn from_whole_text(number: &str, currency: impl AsRef<str>) -> Option<Self> {
         let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
         let fraction = fraction.trim_end_matches('0');
@@ -121,7 +122,7 @@ impl Money {
         }
     }
 
-    /// The amount with thousands set apart, for reading: `1,934.20`.
+    /// Formats the amount with thousands separators, as in `1,934.20`.
     pub fn amount_grouped(&self) -> String {
         let plain = self.amount();
         let (sign, rest) = plain
@@ -135,7 +136,7 @@ impl Money {
     }
 }
 
-/// Digits with thousands set apart.
+/// Inserts thousands separators.
 fn grouped(digits: &str) -> String {
     let mut grouped = String::new();
     for (place, digit) in digits.chars().enumerate() {
@@ -151,7 +152,7 @@ fn grouped(digits: &str) -> String {
 /// How much of a currency's code is shown.
 const LONGEST_CODE: usize = 12;
 
-/// `minor` with `exponent` digits behind the point, without ever touching a float.
+/// Formats `minor` with `exponent` decimal places, without using floating point.
 fn decimal(minor: i64, exponent: u32) -> String {
     let sign = if minor < 0 { "-" } else { "" };
     let digits = minor.unsigned_abs().to_string();
@@ -168,7 +169,7 @@ fn decimal(minor: i64, exponent: u32) -> String {
 
 impl fmt::Display for Money {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        // A code is three letters; one that fills a screen would hide the amount.
+        // Truncate an overlong currency code, which would push the amount off the screen.
         let code = self.currency.to_string();
         let code = match code
             .char_indices()
@@ -192,8 +193,8 @@ pub struct Totals {
 }
 
 impl Totals {
-    /// Adds one amount to the sum of its currency. A sum that would not fit stays at its limit:
-    /// it is then absurd to the eye, which is what it should be.
+    /// Adds an amount to the sum of its currency. On overflow the sum saturates, which makes it
+    /// obviously wrong to a reader.
     pub fn add(&mut self, money: &Money) {
         let sum = self.sums.entry(money.currency.clone()).or_insert(0);
         *sum = sum.saturating_add(money.minor);
@@ -216,12 +217,13 @@ impl Totals {
         self.over
     }
 
-    /// Says that not everything was added.
+    /// Marks the totals as a lower bound, because some amounts were left out.
     pub fn cut(&mut self) {
         self.over = Sum::AtLeast;
     }
 
-    /// The larger sum of each currency: what two overlapping sets are worth together at least.
+    /// Returns the larger sum of each currency, which is a lower bound for the union of two
+    /// overlapping sets.
     #[must_use]
     pub fn at_least(&self, other: &Self) -> Self {
         let mut sums = self.sums.clone();
@@ -265,21 +267,22 @@ impl fmt::Display for Totals {
 pub struct AtRisk {
     /// The known amounts, by currency.
     pub money: Totals,
-    /// How many records or payments have no known amount. They are not worth nothing.
+    /// The number of records or payments whose amount is not known. They must not be treated as
+    /// zero.
     pub unpriced: u64,
-    /// How many payments or records that is; `None`: nobody counted each once.
+    /// The number of distinct payments or records, or `None` if they were not counted.
     #[serde(default)]
     pub count: Option<Count>,
 }
 
-/// Whether a sum is over everything.
+/// Whether a sum is exact or a lower bound.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Sum {
-    /// Over everything, each payment once.
+    /// The sum includes every payment exactly once.
     #[default]
     Whole,
-    /// Over a part: there may be more.
+    /// The sum may leave out some payments.
     AtLeast,
 }
 
@@ -289,7 +292,7 @@ impl Sum {
         *self == Self::Whole
     }
 
-    /// What stands before an amount.
+    /// Returns the prefix that is printed before the amount.
     fn word(self) -> &'static str {
         match self {
             Self::Whole => "",
@@ -298,7 +301,7 @@ impl Sum {
     }
 }
 
-/// How many there are. Nobody counts further than is worth it.
+/// A count, which is a lower bound if counting stopped at a limit.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Count {
@@ -307,7 +310,7 @@ pub enum Count {
 }
 
 impl Count {
-    /// So many there are at least.
+    /// Returns the smallest number that the count can stand for.
     pub fn least(self) -> u64 {
         match self {
             Self::Exactly(count) => count,
@@ -315,7 +318,7 @@ impl Count {
         }
     }
 
-    /// For a narrow place: `14`, `20000+`.
+    /// Formats the count for a narrow column, as in `14` or `20000+`.
     pub fn short(self) -> String {
         match self {
             Self::Exactly(count) => count.to_string(),
@@ -324,7 +327,7 @@ impl Count {
     }
 }
 
-/// For a sentence: `14`, `more than 20,000`.
+/// Formats the count for a sentence, as in `14` or `more than 20,000`.
 impl fmt::Display for Count {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {

@@ -110,7 +110,8 @@ pub struct ProviderTerms {
     /// The longest delay between a call and its charge appearing in look-ups.
     pub settle: Seconds,
     /// The time after the last possible attempt at which a charge that is not final is escalated.
-    /// With it, whatever waiting cannot change is escalated too. `None` waits without an end.
+    /// If it is set, cases that waiting cannot resolve are escalated too. `None` means waiting
+    /// indefinitely.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub escalate_after: Option<Seconds>,
 }

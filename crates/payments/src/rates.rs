@@ -110,7 +110,8 @@ pub struct Rates {
     /// Set while a table has more new rows than one poll reads: the time up to which it was read.
     #[serde(default)]
     pub read_until: Option<Instant>,
-    /// The recent counts once more by second, from sources that have such times. They make a window exact.
+    /// The recent counts by second, if the source has such times. They make the window's boundary
+    /// exact.
     #[serde(default)]
     seconds: BTreeMap<Instant, Minute>,
     /// Absent when the counts come from a table.
@@ -164,7 +165,8 @@ impl Rates {
         })
     }
 
-    /// The part after `from` of the minute that `from` cuts in two. It is zero for a table.
+    /// Returns the counts from `from` to the end of its minute. They are zero if the source is a
+    /// table.
     fn rest_of_minute(&self, from: Instant) -> Minute {
         self.seconds
             .range(from..)

@@ -89,9 +89,9 @@ pub struct Report {
     /// The number of lines that match our database.
     pub matched: u64,
     pub loaded_at: Instant,
-    /// Its first moment, when it has one.
+    /// The start of the period that the report covers, if known.
     pub from: Option<Instant>,
-    /// Its last moment, when it has one.
+    /// The end of the period that the report covers, if known.
     pub to: Option<Instant>,
     /// The totals in our database, by currency.
     pub ours: Totals,

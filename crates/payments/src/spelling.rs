@@ -10,8 +10,8 @@ pub enum Spelling {
     Other,
 }
 
-/// Compares two names of orders. When in doubt they are [`Spelling::Similar`]: a charge that is wrongly taken for
-/// somebody else's is a charge that nobody looks for.
+/// Compares two order names. Unclear cases are [`Spelling::Similar`], because a charge that is
+/// wrongly attributed to another order would be overlooked.
 pub fn same_order(one: &str, other: &str) -> Spelling {
     if one == other {
         return Spelling::Same;
@@ -25,7 +25,7 @@ pub fn same_order(one: &str, other: &str) -> Spelling {
     } else {
         (other, one)
     };
-    // A name without a letter or digit says nothing about either.
+    // A name without letters or digits cannot rule out a match.
     let added = short.is_empty() || long.windows(short.len()).any(|run| run == short.as_slice());
     if added {
         Spelling::Similar
@@ -42,7 +42,7 @@ fn bare(name: &str) -> String {
         .collect()
 }
 
-/// The letters and the numbers of a name, without case, signs between them and leading zeros.
+/// Splits a name into words and numbers, ignoring case, punctuation and leading zeros.
 fn parts(name: &str) -> Vec<String> {
     let words = name
         .split(|sign: char| !sign.is_alphanumeric())

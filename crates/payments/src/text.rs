@@ -1,9 +1,9 @@
-//! Text made safe to show: escape, never strip.
+//! Makes untrusted text safe to display by escaping characters, never by removing them.
 //!
-//! Owns the rule for what may reach a terminal cell or a plain output line. A key, a name or a
+//! This module decides what may reach a terminal cell or a plain output line. A key, a name or a
 //! provider's answer may carry escape sequences, direction overrides or invisible characters;
 //! a person must see that they are there, because a hidden character can disguise the target of
-//! a confirmation. Must not know widths, styles or screens ([`wide`] measures).
+//! a confirmation. It does not handle widths, styles or screens; [`wide`] measures text.
 //!
 //! ```
 //! use payments::text::safe_text;
@@ -88,7 +88,7 @@ fn push_visible(out: &mut String, c: char, charset: Charset) -> bool {
         ('\n', Charset::Unicode) => out.push('⏎'),
         ('\n', Charset::Ascii) => out.push_str("<NL>"),
         ('\u{0}'..='\u{1f}', Charset::Unicode) => {
-            // The Unicode pictures of the C0 controls lie in the same order.
+            // Unicode's Control Pictures block has the same order as the C0 control characters.
             out.push(char::from_u32(0x2400 + u32::from(c)).unwrap_or('\u{fffd}'));
         }
         ('\u{7f}', Charset::Unicode) => out.push('␡'),

@@ -78,7 +78,7 @@ pub struct Subject {
     /// The mode that the kind of the environment suggests.
     pub assumed_mode: Option<Mode>,
     pub declared_links: Links,
-    /// The fields in which the adapter expects our ids unless told otherwise.
+    /// The fields in which the adapter expects our ids by default.
     pub default_links: Links,
     /// Whether the adapter says where a merchant may put ids.
     pub learns_links: bool,
@@ -326,7 +326,8 @@ fn wrong_link(subject: &Subject, pairs: &[Pair<'_>]) -> Option<String> {
     ))
 }
 
-/// A list by time is filtered by our time and, without a link, by our amount. Both have to fit the paid charges.
+/// Describes why a list by time would miss the sampled charges, if it would. Such a list is
+/// filtered by our time and, without a link, by our amount.
 fn wrong_list_filter(subject: &Subject, links: &Links, pairs: &[Pair<'_>]) -> Option<String> {
     if !subject.proves_by_time || pairs.len() < 2 {
         return None;

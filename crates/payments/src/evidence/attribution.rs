@@ -111,13 +111,13 @@ fn keep(hit: &mut Observed, query: &Query, named: &Named) -> bool {
         hit.details.found_by = FoundBy::Id;
         return true;
     }
-    // An order says nothing about an operation whose own order is not known.
+    // A charge's order cannot rule it out if this payment's own order is not known.
     let names_another = (named.order.is_some() && query.order.is_some())
         || (named.payment.is_some() && query.payment.is_some());
     if names_another || !stored_by.is_empty() {
         return false;
     }
-    // Values that name none of our rows tie the charge to nobody.
+    // Ids that match none of our rows do not attribute the charge, so clear them.
     hit.order = None;
     hit.reference = None;
     true

@@ -207,7 +207,8 @@ fn is_spelled(one: &str, other: &str) -> bool {
     !one.trim().is_empty() && same_order(one, other) != Spelling::Other
 }
 
-/// Some services write a new payment row for each attempt: the same scope and key is the same intent.
+/// Whether `payment` belongs to this record. Some services write a payment row for each attempt, so
+/// all rows with its scope and key count.
 fn is_ours(payment: &PaymentId, detail: &RecordDetail) -> bool {
     detail.record.payment.as_ref() == Some(payment)
         || detail
@@ -216,7 +217,7 @@ fn is_ours(payment: &PaymentId, detail: &RecordDetail) -> bool {
             .any(|one| one.is_same_intent(&detail.record.id) && one.payment == *payment)
 }
 
-/// The payments of the order that are another intent.
+/// Returns the order's payments that have a different scope or key.
 fn others(detail: &RecordDetail) -> impl Iterator<Item = &Sibling> {
     detail
         .siblings

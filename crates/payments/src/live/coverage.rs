@@ -1,4 +1,4 @@
-//! The times whose charges have been compared.
+//! The time intervals whose charges have been compared.
 
 use chrono::TimeDelta;
 use serde::{Deserialize, Serialize};
@@ -6,10 +6,10 @@ use serde::{Deserialize, Serialize};
 use crate::query::Window;
 use crate::time::Instant;
 
-/// Older intervals than this many are forgotten, and are compared again if they are needed.
+/// The maximum number of intervals. The oldest are dropped, and compared again if they are needed.
 const MOST_INTERVALS: usize = 32;
 
-/// Intervals that do not touch, oldest first.
+/// Disjoint time intervals, oldest first.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Coverage(Vec<Window>);
 

@@ -1,4 +1,4 @@
-//! Tells our charges from those of other applications on the same provider account.
+//! Distinguishes our charges from those of other applications on the same provider account.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! A charge and our rows that disagree.
+//! A finding is a mismatch between a charge and our payment rows.
 
 use std::fmt;
 
@@ -16,7 +16,7 @@ use crate::time::Instant;
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
 pub enum FindingKind {
-    /// Money was taken, and no row says so.
+    /// The customer was charged, but no payment row records it.
     NotRecorded,
     /// Another charge already pays the order.
     ChargedTwice,
@@ -68,7 +68,8 @@ impl FindingKind {
     }
 }
 
-/// What an acknowledgement refers to. It changes with the kind and the amount, so that a finding that gets worse is raised again.
+/// Identifies a finding in an acknowledgement. The key changes with the kind and the amount, so
+/// that a finding that gets worse is raised again.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct FindingKey(String);
@@ -104,7 +105,7 @@ pub struct Finding {
     pub record: Option<RecordId>,
     pub payment: Option<PaymentId>,
     pub order: Option<OrderId>,
-    /// The money in question.
+    /// The amount affected.
     pub money: Option<Money>,
     pub at: Instant,
     pub detail: String,
@@ -119,7 +120,8 @@ impl Finding {
         ))
     }
 
-    /// A charge without a row is named by its provider and its own id.
+    /// Converts the finding into a rule violation. A charge without a row is identified by its
+    /// provider and its own id.
     pub fn breach(&self) -> Breach {
         let id = self
             .record

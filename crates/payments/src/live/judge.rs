@@ -1,4 +1,4 @@
-//! Judges charges against the rows that their ids lead to.
+//! Compares charges with the payment rows that match their ids, and produces findings.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -10,10 +10,11 @@ use crate::ids::{PaymentId, ProviderName, ProviderRef};
 use crate::money::Money;
 use crate::time::Instant;
 
-/// A charge of at most this many minor units beside one ten times as large only verifies a card.
+/// The largest amount, in minor units, that counts as a card verification when the order has
+/// another charge at least ten times as large.
 const VERIFICATION: i64 = 200;
 
-/// Where the ids of a charge lead.
+/// The purchase that a charge belongs to, according to its ids.
 pub(super) enum Owner<'m> {
     Purchase(Owned<'m>),
     Nobody,
@@ -25,7 +26,7 @@ pub(super) enum Owner<'m> {
 
 pub(super) struct Owned<'m> {
     pub purchase: Purchase,
-    /// The row with the strongest tie.
+    /// The row that matches the charge most strongly.
     pub best: &'m RowMatch,
     /// All rows of the purchase.
     pub rows: Vec<&'m RowMatch>,
@@ -97,7 +98,7 @@ fn owner<'m>(hits: &[(usize, &'m RowMatch)], databases: &[Option<Matches>]) -> O
 }
 
 impl Owned<'_> {
-    /// Whether the charge pays the purchase's only paid row, and nothing about it is left to watch.
+    /// Whether the charge matches the purchase's only paid row, and so needs no further tracking.
     pub fn agrees_with(&self, charge: &Tracked) -> bool {
         let is_paid = |hit: &&&RowMatch| hit.row.state == RowState::Paid;
         charge.charge.class == Class::Succeeded
@@ -107,15 +108,15 @@ impl Owned<'_> {
     }
 }
 
-/// What becomes of a kept charge.
+/// The result of comparing a tracked charge with our rows.
 #[expect(
     clippy::large_enum_variant,
     reason = "most kept charges have a finding, so a box would save nothing"
 )]
 pub(super) enum Outcome {
-    /// It agrees with our rows and is forgotten.
+    /// The charge agrees with our rows and is no longer tracked.
     Agrees,
-    /// Something that the judgement needs is missing, so the last one still applies.
+    /// Data for the comparison is missing, so the previous result still applies.
     Unchanged,
     Kept {
         purchase: Option<Purchase>,
@@ -126,7 +127,7 @@ pub(super) enum Outcome {
 
 #[derive(Default)]
 pub(super) struct Judgement {
-    /// By the index of the charge.
+    /// The outcome of each charge, keyed by its index.
     pub outcomes: BTreeMap<usize, Outcome>,
     /// Stored ids whose charges have to be read before an order can be judged.
     pub wanted: Vec<ChargeId>,
@@ -137,11 +138,13 @@ pub(super) struct Judge<'j> {
     /// Whether a row's payment method is this provider's.
     pub is_ours: &'j dyn Fn(&str) -> bool,
     pub now: Instant,
-    /// The start of the window. An older charge without a row is no new finding: its row may have been archived.
+    /// The start of the window. An older charge without a row raises no new finding, because its
+    /// row may have been archived.
     pub since: Instant,
-    /// Every charge from then until now has just been listed.
+    /// The time since which this round has listed every charge.
     pub listed_since: Option<Instant>,
-    /// Stored ids that are still to be read. Any of them may turn out to be another id of a charge without a row.
+    /// The number of stored ids that have not been fetched yet. Any of them may be an alias of a
+    /// charge that seems to have no row.
     pub unread_ids: usize,
 }
 
@@ -197,7 +200,8 @@ impl Judge<'_> {
         judgement
     }
 
-    /// Nothing ties the charge to an order, so it is never a double charge.
+    /// Evaluates a charge that matches no order. Such a charge is never reported as a double
+    /// charge.
     fn unattributed(&self, charge: &Tracked) -> Outcome {
         let is_relevant = charge.presence == Presence::Found
             && (charge.holds_money() || charge.is_under_way())
@@ -327,7 +331,8 @@ impl Judge<'_> {
         if charge.presence == Presence::UnknownId && !(self.is_ours)(&recorded.row.method) {
             return None;
         }
-        // A row without an id may have been paid by a charge of another time, which agreed and was forgotten.
+        // A row without an id may have been paid by a charge from another period, which matched and
+        // is no longer tracked.
         let is_only_candidate = recorded.tie == Tie::Stored
             || charge.holds_money()
             || charge.finding.is_some()
@@ -364,7 +369,8 @@ impl Judge<'_> {
     }
 }
 
-/// Returns the ids on paid rows whose charges are not at hand, if they decide whether another charge is a double.
+/// Returns the ids on paid rows whose charges must still be fetched to decide whether another
+/// charge is a duplicate.
 fn unread_charges(
     members: &[Member<'_>],
     paid: &[&RowMatch],
@@ -405,7 +411,8 @@ fn assign_rows_without_id<'m>(members: &mut [Member<'m>], paid: &[&'m RowMatch])
     }
 }
 
-/// Whether `second` is a charge too many: one of the two covers the order alone, and neither only verifies a card.
+/// Whether `second` is a duplicate charge: one of the two covers the whole order, and neither is a
+/// card verification.
 fn is_double(first: &Member<'_>, second: &Member<'_>) -> bool {
     let amounts = [first.charge.taken().minor, second.charge.taken().minor];
     let smaller = amounts[0].min(amounts[1]);
@@ -421,7 +428,8 @@ fn is_double(first: &Member<'_>, second: &Member<'_>) -> bool {
         && !is_split
 }
 
-/// A paid row whose own charge has no money, beside one unrecorded charge of its amount, is one problem and not two.
+/// Merges two findings into one if a paid row's stored charge took no money and one unrecorded
+/// charge has the row's amount.
 fn merge_replaced_charge(members: &[Member<'_>], disagreements: &mut [Option<Disagreement>]) {
     let ([paying, stored], [of_paying, of_stored]) = (members, disagreements) else {
         return;

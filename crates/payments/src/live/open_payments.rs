@@ -1,4 +1,4 @@
-//! Which open payments are no money at risk, by what the provider has shown.
+//! Identifies the open payments that put no money at risk, according to the provider.
 
 use std::collections::BTreeSet;
 
@@ -8,7 +8,7 @@ use crate::ids::PaymentId;
 use crate::money::Totals;
 use crate::time::Instant;
 
-/// An amount that was taken, or may be, at a time, and that no id ties to a row.
+/// The amount and time of a charge that took money or still may, and whose ids match no row.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub struct UnattributedAmount {
     pub amount: i64,
@@ -33,11 +33,13 @@ pub struct OpenPayments {
     pub accounts: BTreeSet<String>,
     pub from: Option<Instant>,
     pub to: Option<Instant>,
-    /// So are payments that store one of these ids, which were read and show no money.
+    /// Provider ids that were fetched and took no money. Payments that store one are also
+    /// abandoned.
     pub unpaid_ids: BTreeSet<String>,
-    /// These payments are not: a charge of theirs has money, or the provider does not know their id.
+    /// Payments that are never abandoned, because one of their charges took money or the provider
+    /// does not know their id.
     pub except: BTreeSet<PaymentId>,
-    /// Nor is a payment that an unattributed charge may have paid. Each is an amount and a day.
+    /// The `AMOUNT:DAY` keys of unattributed charges. A payment that matches one is not abandoned.
     pub unattributed: BTreeSet<String>,
     /// Payments whose charge the provider is still processing, such as a direct debit.
     pub processing: BTreeSet<PaymentId>,
@@ -83,7 +85,7 @@ impl SetAside {
         .filter(|(count, _)| *count > 0)
     }
 
-    /// A sentence without its full stop, unless there is none.
+    /// Formats the counts as a sentence without a full stop. Returns `None` if all are zero.
     pub fn sentence(&self) -> Option<String> {
         let parts: Vec<String> = self
             .counts()

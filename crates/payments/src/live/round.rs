@@ -1,4 +1,5 @@
-//! One visit to the provider: which step is next, and what its results do to the state.
+//! One round of live reconciliation. It chooses each step and applies the step's results to the
+//! state.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -23,22 +24,22 @@ pub(super) const OVERLAP: Seconds = Seconds(600);
 const BUSY_OVERLAP: Seconds = Seconds(120);
 const BUSY_PASS: usize = 300;
 
-/// How often the whole window is listed again. One that takes no more requests than its newest minutes would, for each
-/// account, is listed whole in every round.
+/// How often the whole window is listed again. A window that needs no more requests per account
+/// than its newest minutes would is listed in full in every round.
 const PASS_EVERY: Seconds = Seconds(3_600);
 const CHEAP_PASS: usize = 2;
 
-/// A long pass is repeated so seldom that its requests are this many seconds apart on average.
+/// The minimum average number of seconds per request. It limits how often a long pass is repeated.
 const SECONDS_PER_REQUEST: u64 = 2;
 
 /// How often refunds and disputes are listed where every round sees those of the window anyway.
 const OLD_CHANGES_EVERY: Seconds = Seconds(3_600);
 
-/// How long the response for a stored id is relied on, and for how many ids.
+/// How long the response for a stored id is cached, and the maximum size of that cache.
 const RESOLVED_FOR: Seconds = Seconds(86_400);
 const MOST_RESOLVED: usize = 2_000;
 
-/// How many kept charges are read again in one round, and how many ids of open payments.
+/// The most tracked charges, and the most ids of open payments, that are fetched in one round.
 const READ_AGAIN: usize = 10;
 const OPEN_IDS: usize = 8;
 
@@ -56,11 +57,11 @@ pub struct ListedCharge {
 pub enum Purpose {
     /// Compares charges and paid rows in both directions.
     Compare,
-    /// Looks for the money of open payments from before the window.
+    /// Searches for the charges of open payments that are older than the window.
     History,
 }
 
-/// A time to list. The caller may do only its newest part.
+/// A time range whose charges are to be listed. The caller may list only its newest part.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Stretch {
     pub window: Window,
@@ -69,23 +70,23 @@ pub struct Stretch {
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Step {
-    /// Answered by [`Round::calibrated`].
+    /// Pass the result to [`Round::calibrated`].
     Calibrate,
-    /// Answered by [`Round::take_groups`].
+    /// Pass the result to [`Round::take_groups`].
     ReadGroups,
-    /// Answered by [`Round::take_page`] for each page, and then [`Round::listed`].
+    /// Pass each page to [`Round::take_page`], and then call [`Round::listed`].
     List(Stretch),
-    /// Answered by [`Round::take_changes`].
+    /// Pass the result to [`Round::take_changes`].
     ListChanges(Window),
-    /// Answered by [`Round::take_open_rows`].
+    /// Pass the result to [`Round::take_open_rows`].
     ReadOpenRows(Window),
-    /// Answered by [`Round::take_charge`].
+    /// Pass the result to [`Round::take_charge`].
     Read(ChargeId),
-    /// Answered by [`Round::judge`].
+    /// Pass the rows of the tracked charges to [`Round::judge`].
     Judge,
 }
 
-/// The part of a round that comes next. Ids to read and a judgement come in between whenever they are needed.
+/// The next stage of a round. `Read` and `Judge` steps run between stages whenever they are needed.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Stage {
     Calibration,
@@ -115,7 +116,7 @@ pub struct Round<'r> {
     doubted: Vec<(usize, PaymentRow)>,
     /// Charges that seem to pay a row that stores no id. A second one for the same purchase makes both a finding.
     assumed: BTreeMap<Purchase, Tracked>,
-    /// The purchases of the kept charges.
+    /// The purchases of the tracked charges.
     watched: BTreeSet<Purchase>,
     /// Ids that are read if time allows. The comparison is complete without them.
     optional: Vec<ChargeId>,
@@ -123,7 +124,7 @@ pub struct Round<'r> {
 
 impl<'r> Round<'r> {
     pub fn begin(state: &'r mut State, scope: &'r Scope, now: Instant) -> Self {
-        // After a clock was set back, what seems to lie ahead has not been listed.
+        // If the clock was set back, coverage can extend into the future. Discard that part.
         state.covered.clip(coverage::until(now));
         let last = state.covered.newest().map_or(now, |newest| newest.to);
         let cheap = CHEAP_PASS.saturating_mul(state.accounts(scope).len());
@@ -291,7 +292,8 @@ impl<'r> Round<'r> {
         }
     }
 
-    /// Takes some listed charges and their rows. A charge that agrees with the row that stores it is not kept.
+    /// Processes a page of charges and their rows. A charge that agrees with the row that stores it
+    /// is not tracked.
     pub fn take_page(
         &mut self,
         page: Vec<ListedCharge>,
@@ -370,7 +372,8 @@ impl<'r> Round<'r> {
         }
     }
 
-    /// A list has a declined attempt under the same id as the attempt that succeeded later, so only a request by id is believed.
+    /// Processes a listed charge that is unpaid. A list can show a declined attempt under the same
+    /// id as a later successful one, so the state is confirmed with a request by id.
     fn take_unpaid(&mut self, charge: &Tracked, owner: &Owner<'_>) {
         if let Some(kept) = self.state.tracked.get(charge.id()) {
             if kept.read_at < self.now && !kept.is_unpaid() {
@@ -421,8 +424,9 @@ impl<'r> Round<'r> {
         self.needs_judging = true;
     }
 
-    /// Ends a stretch that was listed completely. `paid` has each database's paid rows of that time; those that no charge matched
-    /// are asked about by their ids. The position advances only if every database has answered.
+    /// Finishes a time range that was listed completely. `paid` has each database's paid rows of
+    /// that range, and those that matched no charge are queued to be fetched by id. The position
+    /// advances only if every database responded.
     pub fn listed(&mut self, stretch: Stretch, paid: Vec<Option<Vec<PaymentRow>>>) {
         self.needs_judging = true;
         let is_complete = paid.iter().all(Option::is_some);
@@ -454,7 +458,7 @@ impl<'r> Round<'r> {
             self.is_stalled = true;
             return;
         }
-        // Later stretches are older, and a row is made shortly before its charge.
+        // The remaining ranges are older, and a row is created shortly before its charge.
         let compared = OVERLAP.after(stretch.window.from);
         self.matched.retain(|_, created_at| *created_at < compared);
         self.listed.add(stretch.window);
@@ -477,7 +481,7 @@ impl<'r> Round<'r> {
         tracked.contains_key(id) || tracked.values().any(|one| one.charge.aliases.contains(id))
     }
 
-    /// Takes the ids of the charges that were refunded or disputed in `window`.
+    /// Queues the charges that were refunded or disputed in `window` to be fetched.
     pub fn take_changes(&mut self, window: Window, changed: Vec<ChargeId>) {
         for one in changed {
             let kept = self.state.tracked.get(&one.id);
@@ -488,8 +492,9 @@ impl<'r> Round<'r> {
         self.state.changes_listed_to = Some(window.to);
     }
 
-    /// Takes the newest unfinished rows. A few of their ids are read, because a list cannot show that an id is unknown to the
-    /// provider. The kept charges that have waited longest are read again too.
+    /// Queues a few ids of the newest unfinished rows to be fetched, because a list cannot show
+    /// that the provider does not know an id. Also queues the tracked charges that were fetched
+    /// longest ago.
     pub fn take_open_rows(&mut self, rows: Vec<PaymentRow>) {
         let open = rows
             .into_iter()
@@ -534,7 +539,7 @@ impl<'r> Round<'r> {
         self.track(charge);
     }
 
-    /// Judges the kept charges, given their rows as for [`State::judge`].
+    /// Compares the tracked charges with their rows, which are passed as for [`State::judge`].
     pub fn judge(&mut self, databases: &[Option<Matches>], now: Instant) {
         let listed = self.listed.newest().filter(|listed| listed.to == self.now);
         let since = listed.map(|listed| listed.from);

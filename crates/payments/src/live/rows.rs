@@ -37,7 +37,8 @@ impl PaymentRow {
     }
 }
 
-/// The id that ties a row to a charge, weakest first. Amount and time tie nothing.
+/// The kind of id by which a row matches a charge, weakest first. Amount and time are never a
+/// match.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, strum::EnumString)]
 #[strum(serialize_all = "snake_case")]
 pub enum Tie {
@@ -64,7 +65,7 @@ pub struct RowMatch {
 #[derive(Debug, Clone, Default)]
 pub struct Matches {
     pub rows: Vec<RowMatch>,
-    /// Whether a second charge of an order is one too many.
+    /// Whether each order is paid only once, so that a second charge is a duplicate.
     pub paid_once: bool,
 }
 

@@ -30,16 +30,17 @@ const VERSION: u32 = 1;
 /// With more charges than this that disagree or are not final, no more are listed.
 pub(super) const MOST_TRACKED: usize = 20_000;
 
-/// A run from cron is never exactly on time, and must not miss its turn by a second.
+/// How early a round may start. Cron is never exactly on time, and a run must not be skipped for
+/// being a second early.
 const EARLY: Seconds = Seconds(15);
 
 /// The time after which a round that failed is tried again, unless rounds are more frequent anyway.
 const RETRY: Seconds = Seconds(60);
 
-/// A comparison this much overdue no longer says anything about now.
+/// The delay after which an overdue comparison is too old to rely on.
 const OVERDUE: Seconds = Seconds(600);
 
-/// What the configuration says about one provider's comparison.
+/// The settings of one provider's comparison.
 #[derive(Debug, Clone)]
 pub struct Scope {
     pub provider: ProviderName,
@@ -64,7 +65,8 @@ pub enum Phase {
     Blocked(Problem),
 }
 
-/// The work that is left of a comparison. Unlisted time weighs more than any number of ids.
+/// The remaining work of a comparison. Values are ordered by unlisted time first, then by unread
+/// ids.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Backlog {
     unlisted: TimeDelta,
@@ -98,7 +100,7 @@ pub enum Problem {
     FilterHidesOurs { example: ProviderRef },
 }
 
-/// What a stored id turned out to be when the provider was asked about it.
+/// The cached result of fetching a stored id from the provider.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Resolved {
     pub charge: ProviderRef,
@@ -106,23 +108,24 @@ pub(super) struct Resolved {
     pub at: Instant,
 }
 
-/// What the filter has made of the charges that our rows store.
+/// Whether the filter accepts the charges that our rows store.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum FilterCheck {
     #[default]
     NoneSeen,
-    /// It has left out each of them so far, such as this one.
+    /// The filter has rejected all of them so far. The value is one example.
     RejectsAll(ProviderRef),
     AcceptsSome,
 }
 
-/// One walk over the whole window. It is repeated, because rows can change after their charges were compared.
+/// One pass over the whole window. It is repeated, because rows can change after their charges were
+/// compared.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(super) struct Pass {
     pub started_at: Instant,
     pub covered: Coverage,
-    /// The requests that its lists have taken.
+    /// The number of list requests made in this pass.
     pub requests: usize,
 }
 
@@ -134,7 +137,7 @@ pub struct State {
     /// When the last round began, and how many requests it took.
     pub(super) round_at: Option<Instant>,
     pub(super) requests: usize,
-    /// The last calibration that did not fail. A failure is a problem of the phase.
+    /// The last calibration that did not fail. A failure is stored in `phase` instead.
     pub(super) calibration: Option<CalibrationReport>,
     /// The times that were listed completely under a calibration, with every database answering.
     pub(super) covered: Coverage,
@@ -151,7 +154,8 @@ pub struct State {
     pub(super) filter_check: FilterCheck,
     /// Charges from before the window that may have paid an open payment.
     pub(super) old_unattributed: BTreeSet<UnattributedAmount>,
-    /// Set when there were too many of those. Open payments from before this time are never called abandoned.
+    /// Set when `old_unattributed` grew too large. Open payments from before this time never count
+    /// as abandoned.
     pub(super) history_from: Option<Instant>,
 }
 
@@ -195,7 +199,8 @@ impl State {
         self.newest_charge
     }
 
-    /// When the provider may be asked again, if it is asked `every` so often. `None` means at once.
+    /// Returns when the next round is due, given the interval `every`. `None` means that it is due
+    /// now.
     pub fn next_round(&self, scope: &Scope, every: Seconds, now: Instant) -> Option<Instant> {
         let last = self.round_at.filter(|last| *last <= EARLY.after(now))?;
         let pause = match &self.phase {
@@ -287,7 +292,7 @@ impl State {
             .is_some_and(|report| report.calibration == Calibration::Confirmed)
     }
 
-    /// The kept charges, in the order that [`Self::judge`] expects their rows in.
+    /// Returns the tracked charges, in the order in which [`Self::judge`] expects their rows.
     pub fn charges(&self) -> Vec<Observed> {
         self.tracked
             .values()
@@ -295,7 +300,8 @@ impl State {
             .collect()
     }
 
-    /// Judges the kept charges against our rows as they are now, and forgets those that agree. The provider is not needed for it.
+    /// Compares the tracked charges with our current rows, and stops tracking those that agree. It
+    /// needs no request to the provider.
     pub fn judge(&mut self, scope: &Scope, databases: &[Option<Matches>], now: Instant) {
         self.judge_listed(scope, databases, now, None);
     }
@@ -359,7 +365,8 @@ impl State {
         });
     }
 
-    /// What one database is shown. `problem` is one that came up since the last round.
+    /// Builds the summary for one database. `problem` is an error that occurred since the last
+    /// round.
     pub fn summary(
         &self,
         scope: &Scope,

@@ -1,4 +1,5 @@
-//! What the console and `check` are shown of a comparison, and the rules P1 to P5 that report its findings.
+//! The summary of a comparison for the console and `check`, and the rules P1 to P5 that report its
+//! findings.
 
 use std::collections::BTreeMap;
 
@@ -11,7 +12,7 @@ use crate::query::Window;
 use crate::rule::{Reach, Rule, RuleReport, RuleState, Severity};
 use crate::time::{Instant, Seconds, age, spoken};
 
-/// What the absence of findings is worth.
+/// How complete a comparison is, and so whether a lack of findings can be trusted.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, strum::IntoStaticStr)]
 #[serde(rename_all = "snake_case")]
 #[strum(serialize_all = "snake_case")]
@@ -94,7 +95,7 @@ impl Summary {
         Some(sentence)
     }
 
-    /// Why a rule without findings cannot be said to hold.
+    /// Returns the reason why a rule without findings is still NOT KNOWN, if there is one.
     fn doubt(&self, unfinished: UnfinishedWindow, now: Instant) -> Option<String> {
         let provider = &self.provider;
         let why = match (&self.status, self.compared) {
@@ -117,9 +118,9 @@ impl Summary {
 /// How to report a window of which only the newest part has been compared.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum UnfinishedWindow {
-    /// The console shows how far back it has got.
+    /// The rule holds so far. The console uses this, because it shows how much was compared.
     HoldsSoFar,
-    /// An exit code cannot say that.
+    /// The rule is NOT KNOWN, because an exit code cannot express a partial result.
     IsNotKnown,
 }
 

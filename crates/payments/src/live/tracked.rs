@@ -1,4 +1,5 @@
-//! The charges that are kept: those that disagree with our rows or are not final, and the other charges of their orders.
+//! The tracked charges: those that disagree with our rows or are not final, and the other charges
+//! of their orders.
 
 use serde::{Deserialize, Serialize};
 
@@ -11,7 +12,7 @@ use crate::time::{Instant, Seconds, age};
 /// A charge this young may not have been recorded yet.
 const GRACE: Seconds = Seconds(30);
 
-/// The longest time between two readings of a kept charge.
+/// The longest time before a tracked charge is fetched again.
 const LONGEST_PAUSE: Seconds = Seconds(6 * 3_600);
 
 /// An id by which the provider can be asked about one charge.
@@ -44,7 +45,7 @@ pub(super) enum Presence {
     UnknownId,
 }
 
-/// How a charge was read last. A list also shows the charges around it.
+/// How a charge was last fetched. Only a list also reveals other charges from the same period.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub(super) enum Source {
@@ -110,7 +111,8 @@ impl Tracked {
         }
     }
 
-    /// Takes over what an earlier reading knew. A list and a request by id do not always show the same ids and links.
+    /// Copies ids, links and results from an earlier fetch of the charge. A list and a request by
+    /// id do not always return the same ids and links.
     pub fn inherit(&mut self, earlier: Self) {
         let old = earlier.charge;
         for id in old.aliases.into_iter().chain([old.provider_ref]) {
@@ -163,7 +165,7 @@ impl Tracked {
         }
     }
 
-    /// Whether the customer has paid some of it and is not getting that back.
+    /// Whether part of the charged amount is neither refunded nor being refunded.
     pub fn holds_money(&self) -> bool {
         matches!(
             self.charge.class,

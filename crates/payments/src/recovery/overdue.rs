@@ -1,4 +1,4 @@
-//! Gives waiting an end, for a provider whose terms have `escalate_after`.
+//! Limits how long a payment may wait, for a provider whose terms have `escalate_after`.
 
 use super::super::evidence::{Absence, ChargeOwner, Class, Evidence, LookupOutcome};
 use super::super::policy::{Policy, ProviderTerms};
@@ -14,7 +14,8 @@ const NOT_FINAL: [u8; 3] = [9, 12, 13];
 const REFUNDING: [u8; 2] = [4, 7];
 const UNREACHABLE: u8 = 6;
 
-/// Says when to give up a wait whose start is not known, so that no date can be named.
+/// Returns advice on when to escalate, for a wait that has no deadline because its start is not
+/// known.
 fn undated_limit(row: u8) -> Option<&'static str> {
     if REFUNDING.contains(&row) {
         Some(

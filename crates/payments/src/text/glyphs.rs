@@ -12,7 +12,7 @@ pub enum Charset {
     Ascii,
 }
 
-/// One set of marks. Every one is one column wide.
+/// A set of drawing characters, each of which is one column wide.
 #[derive(Debug)]
 pub struct Glyphs {
     pub charset: Charset,
@@ -59,7 +59,7 @@ impl Glyphs {
     }
 }
 
-/// The ASCII stand-in of a mark of ours, one column for one column.
+/// Returns the ASCII replacement for a drawing character. Both have the same width.
 pub fn ascii_of(mark: char) -> Option<char> {
     Some(match mark {
         '·' | '–' | '─' | '╌' | '▅' => '-',

@@ -9,10 +9,11 @@ pub fn plain(raw: &str) -> String {
     let mut text = String::with_capacity(safe.len());
     let mut rest = safe.chars().peekable();
     while let Some(c) = rest.next() {
-        // An address is only turned into a link when its colon or its dot is bare.
+        // Markdown turns a URL into a link only if its colon or dot is not escaped.
         let links = (c == ':' && rest.peek() == Some(&'/'))
             || (c == '.' && text.to_ascii_lowercase().ends_with("www"));
-        // Inside a word an underscore is only an underscore, and names are full of them.
+        // An underscore inside a word is not emphasis, and is common in names, so it needs no
+        // escape.
         let word = |c: Option<char>| c.is_some_and(char::is_alphanumeric);
         let emphasis = c == '_' && !(word(text.chars().next_back()) && word(rest.peek().copied()));
         if links || emphasis || "\\`*[]<>|&~$@#!".contains(c) {

@@ -10,7 +10,7 @@ use unicode_width::UnicodeWidthStr as _;
 use super::markdown::plain;
 use super::safe_value;
 
-/// Columns of the names of facts, in plain text.
+/// The width of the label column in plain text.
 const NAMES: usize = 13;
 
 /// The content of a page, from top to bottom.

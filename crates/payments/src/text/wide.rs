@@ -23,7 +23,7 @@ pub enum Align {
     Right,
 }
 
-/// Columns a text takes once it is safe.
+/// Returns the width of the escaped text in terminal columns.
 pub fn columns(text: &str, charset: Charset) -> usize {
     safe_text_in(text, charset).width()
 }
@@ -111,7 +111,7 @@ pub fn wrap(text: &str, width: usize, charset: Charset) -> Vec<String> {
         if !line.is_empty() {
             lines.push(std::mem::take(&mut line));
         }
-        // A letter and its signs stay together, unless they alone are wider than a line.
+        // A letter and its combining marks stay together, unless they are wider than a line.
         for part in word
             .graphemes(true)
             .flat_map(|grapheme| parts(grapheme, width))
