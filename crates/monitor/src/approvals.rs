@@ -20,7 +20,7 @@ pub fn waiting(snapshot: &Snapshot) -> Option<Vec<&ApprovalRequest>> {
     Some(waiting)
 }
 
-/// Returns the plan of a request that is one step of several.
+/// Returns the id of the group plan that a request belongs to, if any.
 pub fn group_of(request: &ApprovalRequest) -> Option<PlanId> {
     request.plan.as_ref()?.group.as_ref()?;
     PlanId::in_reason(&request.reason)

@@ -117,7 +117,7 @@ pub struct Affected {
     pub outcome: Outcome,
 }
 
-/// A charge too many, which has not been refunded.
+/// A duplicate charge that has not been refunded.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RefundOwed {
     pub id: RecordId,
@@ -139,7 +139,7 @@ pub struct Work {
 pub struct Report {
     pub environment: String,
     pub ticket: Option<String>,
-    /// The times of the payments that were considered.
+    /// The time range of the payments that the report covers.
     pub range: Window,
     pub made_at: Instant,
     /// The affected payments, oldest first.

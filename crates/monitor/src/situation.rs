@@ -20,7 +20,7 @@ pub struct Situation {
     assessment: OnceLock<Assessment>,
     unresolved: OnceLock<Vec<usize>>,
     causes: OnceLock<Arc<[Group]>>,
-    /// The position of each record in the two lists, counted through both.
+    /// The index of each record in the stuck list followed by the unknown list.
     positions: OnceLock<Arc<HashMap<RecordId, usize>>>,
 }
 

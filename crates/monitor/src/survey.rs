@@ -1,4 +1,4 @@
-//! What the provider says about each open payment, and the split of an incident that follows from it.
+//! The provider's state for each open payment, and the breakdown of an incident by that state.
 
 use std::collections::BTreeMap;
 
@@ -155,7 +155,7 @@ impl Survey {
     }
 }
 
-/// A number of payments and their money.
+/// A number of payments and their total amount.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Share {
     pub count: usize,
@@ -171,7 +171,7 @@ impl Share {
     }
 }
 
-/// The open payments, by what the provider says about them.
+/// The open payments, grouped by their state at the provider.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Split {
     pub shares: BTreeMap<Standing, Share>,
