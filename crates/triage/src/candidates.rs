@@ -32,8 +32,10 @@ pub enum Matched {
     Id,
     /// By a word that an id happens to equal: the word may mean something else, or the given amount or day differs.
     Word,
-    /// By an amount and a day: it may be anybody's, and a person chooses.
+    /// By an amount and a day. The payment may be another customer's, so the operator has to
+    /// choose.
     Amount,
-    /// By an e-mail address or the last four digits of a card: anybody can name them, and a person chooses.
+    /// By an e-mail address or the last four digits of a card. Anyone can quote these, so the
+    /// operator has to choose.
     Hint,
 }

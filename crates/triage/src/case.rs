@@ -132,7 +132,7 @@ pub struct Request {
     pub at: Option<Instant>,
     /// The namespace of its key.
     pub scope: Option<Scope>,
-    /// Its idempotency key; absent when it carried none or nobody knows.
+    /// Its idempotency key. Absent if it had none or the key is not known.
     pub key: Option<Key>,
     pub method: Option<String>,
     pub path: Option<String>,
@@ -203,7 +203,7 @@ pub struct PaymentRow {
     pub provider_ref: Option<ProviderRef>,
     pub created_at: Option<Instant>,
     pub updated_at: Option<Instant>,
-    /// Whether its failure reason or a logged call shows a timeout. Absent when nobody looked.
+    /// Whether its failure reason or a logged call shows a timeout. Absent if that was not checked.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub timed_out: Option<bool>,
     /// The reason why its provider cannot be queried, if there is one.
@@ -226,7 +226,7 @@ pub enum Coverage {
 #[serde(default)]
 pub struct Transition {
     pub payment: Option<PaymentId>,
-    /// From which status; absent for the first.
+    /// The previous status. Absent for the first transition.
     #[serde(with = "serde_names::status")]
     pub from: Option<PaymentStatus>,
     #[serde(with = "serde_names::status")]
@@ -251,7 +251,8 @@ pub struct Charge {
     /// The order as the provider stored it, where it keeps it apart from the reference.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub order: Option<OrderId>,
-    /// The key it was made with: empty when it was sent without one, absent when nobody knows.
+    /// The idempotency key of the charge. It is empty if none was sent, and absent if it is not
+    /// known.
     pub provider_key: Option<ProviderKey>,
     /// Its provider-neutral state.
     #[serde(deserialize_with = "serde_names::class::deserialize")]
@@ -398,7 +399,7 @@ pub enum AttemptState {
     Payable,
 }
 
-/// Rows that may name a record.
+/// Implements the record id accessors for row types that have an optional scope and key.
 macro_rules! of_record {
     ($($row:ident),*) => {$(
         impl $row {
@@ -417,7 +418,7 @@ macro_rules! of_record {
 of_record!(Request, KeyRecord, PaymentRow, RecordStep);
 
 impl PaymentRow {
-    /// Its id in a sentence.
+    /// Returns the payment's id for use in a sentence, or a placeholder if it has none.
     pub fn name(&self) -> &str {
         self.id.as_ref().map_or("without an id", PaymentId::as_str)
     }

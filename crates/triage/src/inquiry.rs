@@ -96,7 +96,7 @@ fn latest_answer<'a>(key: &KeyFile<'a>) -> Option<&'a Evidence> {
         .max_by_key(|one| (one.started_at, one.id))
 }
 
-/// Of the calibrations under which the keys were last looked up, the one that proves least.
+/// Returns the weakest calibration among the keys' latest look-ups.
 fn weakest_calibration(keys: &[KeyFile<'_>]) -> Option<Calibration> {
     keys.iter()
         .filter_map(|key| latest_answer(key)?.calibration())
@@ -159,7 +159,8 @@ fn mark_doubtful(case: &mut Case, keys: &[KeyFile<'_>]) {
     }
 }
 
-/// Where databases share a provider, a charge that only its order ties to us may pay an order of another one.
+/// Marks the charges that match only by order id. If databases share a provider, such a charge may
+/// pay an order in another database.
 fn mark_foreign(case: &mut Case, keys: &[KeyFile<'_>]) {
     let carries = |row: &PaymentRow, hit: &Observed| {
         row.provider_ref
@@ -230,7 +231,8 @@ fn step(case: &Case, key: &KeyFile<'_>, context: &Context, now: Instant) -> Reco
             NotFound::NotYet { look_again, .. } => {
                 step.not_charged = Some(false);
                 step.look_again = step.look_again.or(Some(look_again));
-                // The recovery table has no step for a finished row, but asking again is no use there either.
+                // The recovery table has no step for a finished row. Escalate it too if no look-up
+                // can prove absence.
                 let unprovable = |latest| unprovable_absence(latest, last, &context.policy, &terms);
                 if let (None, Some(why)) = (step.next, latest_answer(key).and_then(unprovable)) {
                     step.next = Some(Next::HandOver);
@@ -324,7 +326,7 @@ fn terms(case: &Case, key: &KeyFile<'_>, context: &Context) -> ProviderTerms {
         .unwrap_or_default()
 }
 
-/// The last moment at which a call to charge may have been sent, as far as any source tells.
+/// Returns the latest time at which a charge request may have been sent, according to any source.
 fn last_attempt(case: &Case, key: &KeyFile<'_>, context: &Context) -> Option<Instant> {
     let record = key
         .detail

@@ -382,7 +382,8 @@ fn payments(case: &Case, found: &mut Found) {
     }
 }
 
-/// Providers count whole seconds. Within its second, a charge comes after its payment was made and sent.
+/// Returns the time of a charge on the timeline. Providers report whole seconds, so within one
+/// second the charge is placed after its payment was created and sent.
 fn charged_at(case: &Case, row: &Charge) -> Option<Instant> {
     let (at, mut payments) = (row.created_at?, case.payments.iter().flatten());
     let Some(payment) = payments.find(|payment| {

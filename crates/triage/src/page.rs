@@ -63,7 +63,7 @@ fn ends(lanes: &Lanes) -> Option<(String, String)> {
     ))
 }
 
-/// The day of an entry; the end of time has none.
+/// Formats the date of an entry. Returns `None` if its time is missing or out of range.
 fn day(entry: &Entry) -> Option<String> {
     entry
         .at

@@ -48,7 +48,8 @@ fn message(case: &Case, triage: &Triage) -> Message {
     let listed = asked
         && case.charges.is_some()
         && triage.charges.iter().all(|name| row(case, name).is_some());
-    // Bundles and look-ups without a calibration are answered as they were before it existed.
+    // Only calibrated cases need high confidence. Bundles and look-ups from earlier releases have
+    // no calibration, and keep their reply.
     let is_unproven = case.calibration.is_some()
         && triage.confidence != Confidence::High
         && triage.verdict != Verdict::ChargedTwice;

@@ -18,9 +18,9 @@ use std::cmp::Ordering;
 pub enum Tone {
     Line,
     Plain,
-    /// Refused, or late.
+    /// A refused request or a late response.
     Caution,
-    /// Lost, or dead.
+    /// A lost response or a dead worker.
     Bad,
     /// Not known.
     Unknown,
@@ -57,7 +57,7 @@ pub struct Sequence {
 
 pub type Drawn = Vec<(Tone, String)>;
 
-/// Columns in front of the lanes.
+/// The width of the time column to the left of the lanes.
 const TIME: usize = 9;
 const RECORD: &str = "record";
 const CLIENT: &str = "client";
@@ -86,7 +86,7 @@ impl Sequence {
                 times: 1,
             });
         }
-        // A request is older than what it led to, though both may carry the same moment.
+        // Sort a request before its effects, which may have the same timestamp.
         let sent = |step: &Step| matches!(&step.way, Way::Arrow(from, _) if from == CLIENT);
         steps.sort_by_key(|step| {
             if sent(step) {
@@ -164,7 +164,7 @@ impl Sequence {
         self.steps.first().map(|step| step.at)
     }
 
-    /// Whether the lanes have room for words.
+    /// Whether the lanes are wide enough for their labels.
     pub fn fits(&self, width: usize) -> bool {
         self.lanes.len() > 1 && width.saturating_sub(TIME) / self.lanes.len() >= 14
     }

@@ -48,7 +48,8 @@ impl Case {
                         .position(|known| known.provider_ref == charge.provider_ref)
                         .or_else(|| charges.iter().position(|known| is_renamed(known, &charge)));
                     match position.and_then(|position| charges.get_mut(position)) {
-                        // Two keys of one order may have seen it, the one long before the other.
+                        // Look-ups for two keys of one order may both have found the charge. Keep
+                        // the newer result.
                         Some(known) if known.asked_at > charge.asked_at => {}
                         Some(known) => *known = charge,
                         None => charges.push(charge),

@@ -38,7 +38,7 @@ impl Case {
                 customers.push((known, mask));
             }
         }
-        // The longest first: one may be part of another.
+        // Replace the longest ids first, because one id may contain another.
         customers.sort_by(|a, b| (b.0.len(), &a.0).cmp(&(a.0.len(), &b.0)));
         customers.dedup();
         // The search term may be a bare customer id, which no pattern matches.

@@ -198,7 +198,8 @@ fn is_tied(hit: &Observed, detail: &RecordDetail) -> bool {
     )
 }
 
-/// Whether the charge may be the outcome of this attempt. Unattributed charges are weighed by the judge.
+/// Whether the charge may be the outcome of this attempt. The verdict handles unattributed charges
+/// separately.
 fn concerns(hit: &Observed, detail: &RecordDetail) -> bool {
     match hit.owner(detail) {
         ChargeOwner::ThisPayment | ChargeOwner::Contested { .. } => true,

@@ -47,7 +47,7 @@ pub(super) fn set_aside(case: &mut Case, keys: &[KeyFile<'_>]) {
         .sort_by_key(|charge| (charge.created_at, charge.provider_ref.clone()));
 }
 
-/// Every time that a look-up returned this charge.
+/// Returns this charge as each look-up reported it.
 fn sightings<'a>(
     keys: &'a [KeyFile<'a>],
     charge: &'a Charge,
@@ -59,7 +59,7 @@ fn sightings<'a>(
 }
 
 fn attribute(case: &Case, keys: &[KeyFile<'_>], charge: &Charge) -> Attribution {
-    // A charge that no look-up returned was put into the case by whoever made it.
+    // A charge that no look-up returned was supplied with the case, so it belongs to the case.
     if charge.asked_at.is_none() || is_stored(case, charge) || names_a_row(case, charge) {
         return Attribution::Tied;
     }
@@ -85,7 +85,7 @@ fn attribute(case: &Case, keys: &[KeyFile<'_>], charge: &Charge) -> Attribution 
         .any(|owner| matches!(owner, ChargeOwner::Another { .. }));
     let stored_elsewhere = sightings(keys, charge).any(|hit| !hit.details.stored_by.is_empty());
     if names_an_order && is_foreign {
-        // The judge files it under that order.
+        // The verdict groups the charge under the order that it names.
         Attribution::Tied
     } else if is_foreign || stored_elsewhere {
         Attribution::Foreign

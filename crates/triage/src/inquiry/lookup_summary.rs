@@ -1,11 +1,11 @@
-//! Sums up the look-ups that were just made for a question.
+//! Summarises the look-ups that were just made for a support question.
 
 use super::KeyFile;
 use crate::case::{Case, LookupResult, LookupSummary};
 use payments::evidence::{Absence, Evidence, LookupOutcome};
 use payments::policy::Context;
 
-/// Returns what the look-ups in `keys` came to. `case` is the case that was judged with them.
+/// Summarises the look-ups in `keys`. `case` is the case that already includes their results.
 pub fn lookup_summary(case: &Case, keys: &[KeyFile<'_>], context: &Context) -> LookupSummary {
     let is_asked_about =
         |key: &&KeyFile<'_>| !case.is_nearby(key.id) && !case.is_other_method(key.id);

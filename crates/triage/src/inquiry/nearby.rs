@@ -1,4 +1,4 @@
-//! Judges the customer's other orders of the same minutes, each by itself.
+//! Computes a separate verdict for each other order that the customer placed within minutes.
 
 use super::{KeyFile, answer};
 use crate::case::{Case, NearbyOrder};

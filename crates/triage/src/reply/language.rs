@@ -104,7 +104,8 @@ impl Language {
             .replace("{currency}", money.currency.code())
     }
 
-    /// A part in square brackets is left out when a value in it is not known.
+    /// Fills in the reply's template. A part in square brackets is left out if a value in it is not
+    /// known.
     pub(super) fn say(&self, message: Message, paid: Option<Money>, at: Option<Instant>) -> String {
         let values = [
             ("{amount}", paid.map(|paid| self.money(&paid))),

@@ -103,7 +103,7 @@ fn expand_shorthand(text: &str) -> String {
         }
         let (whole, decimals) = (part("whole")?, part("decimals").or(part("more")));
         let zeros = if part("thousand").is_some() { 3 } else { 6 };
-        // A bare `4K` is a screen, and nobody is charged 4,000 dong.
+        // A bare `4K` is more likely a screen resolution than a charge of 4,000 dong.
         if zeros == 3 && whole.len() == 1 && !has_currency {
             return None;
         }

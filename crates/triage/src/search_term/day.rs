@@ -108,7 +108,7 @@ enum Named {
     Loosely,
 }
 
-/// Every date that is today, or yesterday, somewhere.
+/// Returns every date that is today, or yesterday, in some time zone.
 fn relative(now: Instant, yesterday: bool) -> Vec<NaiveDate> {
     let mut days = vec![WEST.before(now).date_naive(), EAST.after(now).date_naive()];
     days.dedup();

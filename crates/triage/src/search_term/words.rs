@@ -15,10 +15,10 @@ const ORDER_LEADS: &str = "order orders order_id orderid invoice booking purchas
 const ID_LEADS: &str = "payment payments key ref reference pspreference charge customer \
     transaction transactions mã ma khách khach";
 
-/// Words that only say that a number follows. The word before them says of what.
+/// Words such as "number" that introduce an id. The preceding word determines the kind of id.
 const NUMBER_WORDS: &str = "number no nr id số n° nº №";
 
-/// Things whose numbers are not ours.
+/// Words after which a number is not one of our ids.
 const FOREIGN_LEADS: &str = "ticket case issue thread chat request phone mobile tel card account tracking \
     seat room flat house zip postcode item sku attempt";
 
@@ -28,7 +28,7 @@ const UNITS: &str = "second seconds sec secs minute minutes min mins hour hours 
     lần lan giờ gio phút phut ngày ngay tuần tuan tháng thang \
     mal stunden minuten tage tagen wochen veces horas días";
 
-/// Endings that do the same: `2nd`, `12h`, `3pm`.
+/// Suffixes that make a number a quantity or a time, as in `2nd`, `12h` and `3pm`.
 const UNIT_ENDINGS: &str = "st nd rd th am pm h hr hrs min mins x";
 
 /// Words that commonly follow an order number.

@@ -1,4 +1,4 @@
-//! Selects the purchases that a question is about.
+//! Selects the purchases that a support question is about.
 
 use super::books::{Books, Purchase};
 use crate::search_term::ids_in;
@@ -10,8 +10,9 @@ pub(super) enum About<'a, 'b> {
     Absent(String),
 }
 
-/// Finds what the question names: the records that were found for it, or an order, key, payment, charge or customer as it
-/// is written, or an order written otherwise. A question that names nothing is about all of the evidence.
+/// Selects the purchases that a support question names. It tries the records that the search found,
+/// then exact order, key, payment, charge and customer ids, then other spellings of an order. A
+/// question that names nothing covers all purchases.
 pub(super) fn about<'a, 'b>(books: &'b Books<'a>) -> About<'a, 'b> {
     let real = |purchase: &&Purchase<'_>| {
         !purchase.charges.is_empty()
@@ -25,7 +26,7 @@ pub(super) fn about<'a, 'b>(books: &'b Books<'a>) -> About<'a, 'b> {
         .filter(|purchase| books.case.found.iter().any(|id| purchase.keys.contains(id)))
         .collect();
     if !books.case.found.is_empty() {
-        // Rows that were read for a record are about it, also where none of them carries its key.
+        // All rows were read for the found records, so use them all if none has one of their keys.
         return About::Purchases(if found.is_empty() {
             all().collect()
         } else {

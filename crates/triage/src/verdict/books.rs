@@ -34,7 +34,7 @@ pub(super) struct Purchase<'a> {
     pub requests: Vec<&'a Request>,
     /// Its payments that store the provider id of another purchase's charge, each with that charge.
     pub claims: Vec<(&'a PaymentRow, String)>,
-    /// Its charges by their names, and by their payments.
+    /// Indexes into `charges`, by provider id and by payment.
     by_name: HashMap<String, usize>,
     by_payment: HashMap<*const PaymentRow, usize>,
 }
@@ -43,7 +43,7 @@ pub(super) struct Purchase<'a> {
 #[derive(Debug, Clone)]
 pub(super) struct Placed<'a> {
     pub seen: Seen<'a>,
-    /// The key of ours it was made under, where that can be told.
+    /// Our idempotency key for the charge, if it can be determined.
     pub key: Option<RecordId>,
     /// The payment that records it.
     pub payment: Option<&'a PaymentRow>,
@@ -52,7 +52,7 @@ pub(super) struct Placed<'a> {
 }
 
 impl Placed<'_> {
-    /// Its key, unless that only stands in for a payment that has none.
+    /// Returns the charge's key, unless it is the placeholder for a payment without a key.
     pub(super) fn idempotency_key(&self) -> Option<&RecordId> {
         self.key.as_ref().filter(|key| !is_keyless(key))
     }
@@ -117,7 +117,7 @@ pub(super) fn sort(case: &Case) -> Books<'_> {
             continue;
         };
         let at = match (index.key(&id), &only_order) {
-            // The only order of the case is what its records are about, within one scope.
+            // If the case has only one order, records of the same scope belong to it.
             (Place::Key(mine, _), Some((of, order)))
                 if of.as_ref().is_none_or(|of| *of == mine) =>
             {
@@ -220,7 +220,7 @@ pub(super) fn sort(case: &Case) -> Books<'_> {
     }
 }
 
-/// Gives a charge that names no key or payment of ours the one it must belong to, where there is only one choice.
+/// Assigns a key or payment to each charge that names none, if there is only one candidate.
 fn assign_payments(case: &Case, purchase: &mut Purchase<'_>, index: &Index<'_>) {
     // If the provider receives our keys, a different provider key belongs to a key that is not in
     // this case.
@@ -414,7 +414,8 @@ impl<'a> Purchase<'a> {
         })
     }
 
-    /// Whether the service may have charged for a request and kept nothing of it: a row that was rolled back.
+    /// Whether the service may have charged for a request without storing any row, as after a
+    /// rollback.
     pub(super) fn may_be_lost(&self) -> bool {
         let refused_at_the_door =
             |status: u16| (400..500).contains(&status) && !matches!(status, 402 | 408 | 409);

@@ -43,7 +43,7 @@ pub enum Cause {
 }
 
 impl Cause {
-    /// Every cause that can be shown, and so looked for.
+    /// Returns every cause that can be detected, and so searched for.
     pub fn shown() -> impl Iterator<Item = Self> {
         KNOWN
             .iter()

@@ -1,4 +1,4 @@
-//! Adds to a verdict what its provider cannot show.
+//! Adds the provider's caveats to a verdict, and lowers its confidence where they matter.
 
 use super::books::Purchase;
 use super::charge_state::ChargeState;
@@ -45,7 +45,8 @@ pub(super) fn weigh(purchase: &Purchase<'_>, one: &mut One) {
         one.verdict = Verdict::NotKnown;
         one.at_most(Confidence::Medium);
     }
-    // "Charged once" stays true after a refund. These two say that the merchant still has the money.
+    // "Charged once" stays true after a refund, but these two verdicts claim that the merchant
+    // still has the money.
     let claims_money = matches!(
         one.verdict,
         Verdict::PaidNotRecorded | Verdict::ChargedTwice

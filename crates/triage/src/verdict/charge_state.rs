@@ -18,14 +18,14 @@ use payments::time::Instant;
 /// Facts that cannot all be true.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Contradiction {
-    /// The charge or payment it is about; absent when it touches all.
+    /// The affected charge or payment, or `None` if the whole case is affected.
     pub about: Option<String>,
     /// A sentence without its full stop.
     pub what: String,
 }
 
 impl Contradiction {
-    /// About one charge or payment.
+    /// Creates a contradiction that affects one charge or payment.
     pub(super) fn about(about: &str, what: String) -> Self {
         Self {
             about: Some(about.to_owned()),
@@ -62,7 +62,7 @@ pub(super) enum ChargeState {
 }
 
 impl ChargeState {
-    /// Whether the money is with us.
+    /// Whether the merchant still has the money.
     pub(super) fn stands(self) -> bool {
         matches!(self, Self::Taken | Self::Refunding | Self::Disputed)
     }
@@ -77,7 +77,7 @@ impl ChargeState {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Source {
     Provider,
-    /// The provider's report or an event, which nobody has confirmed by asking since.
+    /// A settlement report or an event, which no later look-up has confirmed.
     Told,
     /// Only our database: a payment or record that stores its id.
     Books,
@@ -107,7 +107,7 @@ pub(super) struct Seen<'a> {
 }
 
 impl Seen<'_> {
-    /// A charge of which only its name is known.
+    /// Creates a charge of which only the id is known.
     pub(super) fn new(name: &str, source: Source, at: Option<Instant>) -> Self {
         Self {
             name: name.to_owned(),

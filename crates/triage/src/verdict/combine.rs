@@ -179,7 +179,7 @@ fn urgency(verdict: Verdict) -> u8 {
     }
 }
 
-/// Whether the paid purchases are told apart by their orders or, where one has none, by whose they are.
+/// Whether the paid purchases are clearly distinct, by their orders or by their scopes.
 fn apart(paid: &[&Purchase<'_>]) -> bool {
     let scopes: BTreeSet<_> = paid.iter().filter_map(|purchase| purchase.scope).collect();
     if scopes.len() == paid.len() {

@@ -62,13 +62,13 @@ impl One {
         }
     }
 
-    /// The highest confidence that the sources allow.
+    /// Lowers the confidence to `confidence` if it is currently higher.
     pub(super) fn at_most(&mut self, confidence: Confidence) {
         self.confidence = self.confidence.max(confidence);
     }
 
-    /// Withdraws a verdict that says there is no charge, or no second one. Neither waiting nor asking again would
-    /// help. A charge that was found stays found.
+    /// Withdraws a verdict that rules out a charge, or a second charge, when neither waiting nor
+    /// another look-up would help. Verdicts that rest only on found charges are kept.
     pub(super) fn cannot_rule_out_a_charge(&mut self, why: String) {
         match self.verdict {
             Verdict::ChargedTwice => return self.because.push(why),
@@ -211,7 +211,8 @@ fn doubts(books: &Books<'_>, purchase: &Purchase<'_>, one: &mut One) {
 /// Applies the recovery table's steps, which take precedence over what the rows suggest.
 fn recovery_steps(books: &Books<'_>, purchase: &Purchase<'_>, one: &mut One) {
     let is_paid = purchase.standing().next().is_some();
-    // An abandoned attempt beside a charge needs a cancellation, which is said, and does not hold up the answer.
+    // If the purchase is paid, an abandoned attempt only has to be cancelled. That is reported
+    // separately and does not delay the answer.
     let steps: Vec<_> = purchase
         .steps(books.case)
         .filter(|step| !(is_paid && step.attempt == Some(AttemptState::Payable)))
@@ -460,7 +461,7 @@ fn single(books: &Books<'_>, purchase: &Purchase<'_>, charge: &Placed<'_>) -> On
 
 /// Returns a verdict if one charge succeeded and another attempt has no known outcome.
 fn may_become_two(books: &Books<'_>, purchase: &Purchase<'_>, charge: &Placed<'_>) -> Option<One> {
-    // Providers keep a checkout that the customer left open for ever.
+    // At the provider, a checkout that the customer abandoned stays open indefinitely.
     let is_abandoned = |other: &Placed<'_>| {
         let times = other.seen.at.zip(books.case.now);
         books.case.calibration.is_some()

@@ -70,7 +70,7 @@ pub(super) fn find(books: &Books<'_>, purchase: &Purchase<'_>) -> Vec<String> {
     all
 }
 
-/// The contradictions among the rows of one charge or payment that touch this purchase.
+/// Returns the contradictions between rows that affect this purchase's charges or payments.
 fn said_of(books: &Books<'_>, purchase: &Purchase<'_>) -> Vec<String> {
     if books.contradictions.is_empty() {
         return Vec::new();

@@ -32,7 +32,8 @@ pub(super) fn apply(seen: &mut Seen<'_>, events: &[&Webhook]) -> Option<String> 
                 odd = Some(contradicts(seen, event));
                 ChargeState::Open
             }
-            // Refunds are counted by the provider once they are made; one that was only asked for may not be.
+            // The provider's refunded amount includes completed refunds, but may omit one that was
+            // only requested.
             (Says::RefundStarted, ChargeState::Taken) if seen.returned == 0 => {
                 ChargeState::Refunding
             }

@@ -14,8 +14,8 @@ use payments::time::{Seconds, age, stamp};
 /// Two equal refunds this close together may be one request that was sent twice.
 const REPEATED_WITHIN: Seconds = Seconds(600);
 
-/// Whether a calibrated look-up saw the charge after the row last changed. The provider's word then counts, and a row
-/// that says something else is a finding and not a contradiction.
+/// Whether a calibrated look-up saw the charge after the row last changed. The provider's state
+/// then takes precedence, and a row that differs is a finding and not a contradiction.
 pub(super) fn overrules(books: &Books<'_>, charge: &Placed<'_>, row: &PaymentRow) -> bool {
     let changed_at = row.updated_at.or(row.created_at);
     books.case.calibration.is_some()

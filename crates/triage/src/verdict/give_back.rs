@@ -31,7 +31,7 @@ impl GiveBack {
 pub(super) fn surplus(purchase: &Purchase<'_>) -> Vec<GiveBack> {
     let whole =
         |charge: &&Placed<'_>| charge.seen.kept == charge.payment.and_then(|row| row.amount);
-    // Providers count whole seconds: within one, the older payment came first.
+    // Providers report whole seconds, so break ties by the payment's creation time.
     let when = |charge: &Placed<'_>| {
         (
             charge.seen.at.is_none(),

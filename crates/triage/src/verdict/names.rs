@@ -1,4 +1,5 @@
-//! One charge under several ids: Stripe's intent and charge, Adyen's authorisation and capture.
+//! Merges the different ids of one charge, such as Stripe's payment intent and charge, or Adyen's
+//! authorisation and capture.
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
@@ -66,7 +67,8 @@ struct Preferred<'a> {
     stored: BTreeSet<&'a str>,
 }
 
-/// A row that has aliases. The order of the fields decides who gets an alias that several rows have.
+/// A row that has aliases. The field order is the sort order that decides which row gets a shared
+/// alias.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Carrier<'a> {
     took_no_money: bool,
@@ -75,7 +77,8 @@ struct Carrier<'a> {
     aliases: &'a [ProviderRef],
 }
 
-/// Gives each alias to one charge. Two charges that share an invoice, a payment id or a placeholder are still two.
+/// Assigns each alias to one charge, so that charges that share an invoice, a payment id or a
+/// placeholder are not merged.
 fn first_carriers<'a>(rows: impl Iterator<Item = Carrier<'a>>) -> BTreeMap<&'a str, &'a str> {
     let mut rows: Vec<Carrier<'a>> = rows.filter(|row| !row.aliases.is_empty()).collect();
     rows.sort();
@@ -90,7 +93,7 @@ fn first_carriers<'a>(rows: impl Iterator<Item = Carrier<'a>>) -> BTreeMap<&'a s
 }
 
 impl<'a> Names<'a> {
-    /// The ids that the sources themselves call one charge.
+    /// Groups the ids that the sources list as aliases of one charge.
     pub(super) fn new(case: &'a Case) -> Self {
         let charges = case.charges.iter().flatten();
         let lines = case.settlements.iter().flatten();
@@ -136,7 +139,8 @@ impl<'a> Names<'a> {
         name
     }
 
-    /// The id that the provider lists comes first, then the one that we store, then the first in alphabetical order.
+    /// Merges two ids. The main id is the one that the provider lists, else the one that we store,
+    /// else the first in alphabetical order.
     fn join(&mut self, one: &'a str, other: &'a str, preferred: &Preferred<'_>) {
         let (one, other) = (self.main(one), self.main(other));
         let rank = |name: &str| {
@@ -155,8 +159,8 @@ impl<'a> Names<'a> {
         }
     }
 
-    /// Finds the lines that name a known charge by an id of another kind: same amount, same currency, soon after it.
-    /// Returns those of which nothing tells whether they are the same charge.
+    /// Matches report lines to known charges that have an id of another kind, by amount, currency
+    /// and time. Returns the charges whose match is uncertain.
     pub(super) fn match_lines(
         &mut self,
         known: &[Known<'a>],
@@ -176,7 +180,7 @@ impl<'a> Names<'a> {
         strange.sort_by_key(|(name, line)| (line.at, *name));
         let mut unsure = BTreeSet::new();
         for (name, line) in &strange {
-            // Of several that fit, the nearest in time.
+            // If several charges match, choose the nearest in time.
             let fitting: Vec<usize> = (0..free.len())
                 .filter(|nth| free.get(*nth).is_some_and(|one| one.may_be(name, line)))
                 .collect();
@@ -214,7 +218,7 @@ impl<'a> Names<'a> {
     }
 }
 
-/// An id, when there is one.
+/// Returns the id as text, unless it is missing or empty.
 pub(super) fn name(of: Option<&ProviderRef>) -> Option<&str> {
     of.map(ProviderRef::as_str).filter(|name| !name.is_empty())
 }

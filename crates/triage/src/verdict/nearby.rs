@@ -1,4 +1,5 @@
-//! Brings up the customer's other orders of the same amount and the same minutes.
+//! Adds to the verdict the customer's other orders of the same amount that were placed within
+//! minutes.
 //!
 //! A customer who was wrongly told that a payment failed orders again, and then asks about the order that was confirmed.
 
@@ -11,7 +12,8 @@ use payments::ids::ProviderRef;
 
 pub(super) fn weigh(case: &Case, one: &mut One) {
     let mut orders: Vec<&NearbyOrder> = case.nearby.iter().collect();
-    // A customer who asks about all their orders has these among them.
+    // Skip orders that are already part of the case, as when a customer asks about all their
+    // orders.
     orders.retain(|nearby| {
         let mut rows = case.payments.iter().flatten();
         !rows.any(|row| row.order == nearby.payment.order)

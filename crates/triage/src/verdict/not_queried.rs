@@ -13,7 +13,7 @@ const NAMED: usize = 6;
 /// double charge.
 pub(super) fn weigh(books: &Books<'_>, purchase: &Purchase<'_>, one: &mut One) {
     let case = books.case;
-    // A key that no row names may be anybody's.
+    // A key that no row names may belong to any purchase.
     let mine = |id: &&RecordId| {
         purchase.keys.contains(id) || books.purchases.iter().all(|other| !other.keys.contains(id))
     };

@@ -9,7 +9,8 @@ use payments::payment::PaymentStatus;
 /// Whether a note is true of a purchase.
 type Holds = fn(&Books<'_>, &Purchase<'_>) -> bool;
 
-/// The note that explains most of what the customer sees: money first, then what never moved any.
+/// Returns the note that best explains the customer's statement. Notes about money that moved take
+/// precedence.
 pub(super) fn find(books: &Books<'_>, purchase: &Purchase<'_>) -> Option<Note> {
     let rules: [(Note, Holds); 5] = [
         (Note::Refunded, refunded),
@@ -74,7 +75,7 @@ fn declined_before(books: &Books<'_>, purchase: &Purchase<'_>) -> bool {
             .any(|row| row.status == Some(PaymentStatus::Failed) && !failed_by_time_out(books, row))
 }
 
-/// Whether an attempt without a charge was marked failed because the provider did not answer in time: nobody declined.
+/// Whether an attempt without a charge was marked failed after a timeout, and not after a decline.
 pub(super) fn timed_out(books: &Books<'_>, purchase: &Purchase<'_>) -> bool {
     purchase
         .payments

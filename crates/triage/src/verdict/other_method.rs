@@ -54,7 +54,8 @@ fn decides(purchase: &Purchase<'_>, row: &PaymentRow) -> bool {
     if purchase.standing().next().is_none() {
         return purchase.payments.is_empty() || row.status != Some(PaymentStatus::Failed);
     }
-    // Beside a charge, a gift card pays a part. The same amount again may be the same purchase paid twice.
+    // Together with a charge, a gift card normally pays part of the price. An equal amount suggests
+    // that the purchase was paid twice.
     let amount = money(row.amount, row.currency.as_ref());
     row.status == Some(PaymentStatus::Succeeded)
         && purchase

@@ -12,7 +12,7 @@ use payments::spelling::{Spelling, same_order};
 /// The identity of a purchase: its order, or a substitute if it has none.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub(super) enum Place {
-    /// An order of a scope, where that is known.
+    /// An order, with its scope if that is known.
     Order(Option<String>, String),
     Key(String, String),
     /// A payment of ours that names neither order nor key.
@@ -37,7 +37,7 @@ impl Place {
 pub(super) struct Owner<'a> {
     /// The purchase of the charge; absent when the charge names nothing of ours.
     pub place: Option<Place>,
-    /// The key of ours it was made under, where that was seen.
+    /// Our idempotency key for the charge, if it is known.
     pub key: Option<RecordId>,
     pub payment: Option<&'a PaymentRow>,
     /// The payments of other purchases that also store its provider id.
@@ -50,7 +50,7 @@ pub(super) struct Owner<'a> {
 enum Named {
     /// A payment or key of ours.
     Ours,
-    /// An order, as we write it or as the provider says that it is one.
+    /// An order id that we have, or that the provider reports in its order field.
     Order,
     /// A text that may be anything.
     Text,
@@ -71,7 +71,7 @@ pub(super) struct Index<'a> {
 }
 
 impl<'a> Index<'a> {
-    /// The index of a case whose payments are each there once.
+    /// Indexes a case. `payments` must have no duplicates.
     pub(super) fn new(case: &'a Case, names: &Names<'a>, payments: &[&'a PaymentRow]) -> Self {
         let mut index = Self {
             homes: homes(case, payments),
@@ -102,7 +102,8 @@ impl<'a> Index<'a> {
         for request in case.requests.as_deref().unwrap_or_default() {
             index.add_key(request.key.as_ref(), request.record_id());
             if let (Some(id), Some(order)) = (request.record_id(), &request.order) {
-                // Of several, the same one whatever the order of the rows.
+                // If a key has several orders, choose the smallest id, so that row order does not
+                // matter.
                 let known = index.orders.entry(id.clone()).or_insert(order);
                 if !index.by_key.contains_key(&id) && order < *known {
                     *known = order;
@@ -225,7 +226,8 @@ impl<'a> Index<'a> {
             {
                 Owner {
                     place: Some(self.payment(claim)),
-                    // A payment may carry the charge of another one: the key it was made with is its own.
+                    // A payment may store another payment's charge, so prefer the key on the charge
+                    // itself.
                     key: named.key.or_else(|| claim.record_id()),
                     payment: Some(claim),
                     ..Owner::default()
@@ -289,7 +291,7 @@ impl<'a> Index<'a> {
         }
     }
 
-    /// The order that a text on a charge names, as we write it or otherwise.
+    /// Finds the order that a text on a charge names, in our spelling or a similar one.
     fn named_order(&self, text: &str, sure: Named) -> (Named, Owner<'a>) {
         let unknown = || Place::Order(None, text.to_owned());
         let only = |places: &BTreeSet<Place>| places.first().filter(|_| places.len() == 1).cloned();

@@ -60,7 +60,8 @@ impl Lines<'_> {
     }
 }
 
-/// The lines of each charge. A line that is there twice is one line: by its movement's id, or without one by all it says.
+/// Groups the report lines by charge. Duplicate lines count once. They are recognised by their
+/// movement id or, without one, by their content.
 pub(super) fn settled<'a>(case: &'a Case, names: &Names<'a>) -> BTreeMap<&'a str, Lines<'a>> {
     let mut all: BTreeMap<&str, Lines<'_>> = BTreeMap::new();
     let mut known = BTreeSet::new();

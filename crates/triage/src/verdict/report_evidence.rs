@@ -99,8 +99,9 @@ fn under_earlier_name(mut hit: Observed, case: &Case) -> Observed {
     hit
 }
 
-/// A charge for each event that says money was taken. It is final only while all other events of the charge lead up to
-/// it: a capture can fail after it was announced.
+/// Returns a charge for each event that reports a capture. It counts as succeeded only if all its
+/// other events are steps that precede a capture, because a capture can fail after it was
+/// announced.
 fn in_events(events: &[&Webhook], query: &Query, mode: Option<Mode>) -> Option<Vec<Observed>> {
     let charge = |taken: &&Webhook| {
         let others = events

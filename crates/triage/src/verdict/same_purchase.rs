@@ -51,7 +51,7 @@ pub(super) fn relation(
     let one_key = standing.iter().all(|charge| {
         charge.key.is_some() && charge.key == standing.first().and_then(|first| first.key.clone())
     });
-    // What is left of two periods may be less than the price of one.
+    // After partial refunds, the charges for two billing periods may add up to less than one price.
     if let Some(price) = parts_of(purchase, standing).filter(|_| !several || one_key) {
         return Relation::Parts(price);
     }
@@ -155,7 +155,7 @@ pub(super) fn paid_for(charge: &Placed<'_>) -> Option<PaymentId> {
     payment.id.clone().filter(|_| payment.amount == theirs)
 }
 
-/// The price, when the charges together are at most that.
+/// Returns the price if the charges together do not exceed it.
 fn parts_of(purchase: &Purchase<'_>, standing: &[&Placed<'_>]) -> Option<Money> {
     let price = price(purchase)?;
     let mut sum = Money {
@@ -169,7 +169,7 @@ fn parts_of(purchase: &Purchase<'_>, standing: &[&Placed<'_>]) -> Option<Money> 
     (sum.minor <= price.minor).then_some(price)
 }
 
-/// The price, when everything that names one names the same.
+/// Returns the price if all payments and requests that have an amount agree on it.
 fn price(purchase: &Purchase<'_>) -> Option<Money> {
     let paid = purchase
         .payments
@@ -186,8 +186,9 @@ fn price(purchase: &Purchase<'_>) -> Option<Money> {
     prices.all(|other| other == first).then_some(first)
 }
 
-/// Whether the keys are made of the order and of what each is for (`sub-77:2026-04`, `SP-2-card1`). A client that makes
-/// such keys uses the same one for a retry; a number alone may count attempts.
+/// Whether each key combines the order with a purpose, as in `sub-77:2026-04` or `SP-2-card1`. A
+/// client that builds such keys reuses them for retries. A bare number does not count, because it
+/// may be an attempt counter.
 fn keys_name_parts(purchase: &Purchase<'_>, standing: &[&Placed<'_>]) -> bool {
     let Some(order) = purchase
         .order
@@ -225,7 +226,7 @@ pub(super) fn words_of(text: &str) -> Vec<String> {
         .collect()
 }
 
-/// Whether a word of a key says what it is for: a name, or a year.
+/// Whether a word of a key names a purpose, which is a name or a year.
 fn names_a_part(word: &str) -> bool {
     const ATTEMPTS: [&str; 6] = ["retry", "attempt", "try", "again", "request", "req"];
     let letters = word.trim_end_matches(|c: char| c.is_ascii_digit());

@@ -1,4 +1,5 @@
-//! Lists the charges that no id ties to anybody, and withdraws a claim of absence that one of them could refute.
+//! Lists the charges whose ids match no payment, and withdraws a claim of absence that one of them
+//! could refute.
 
 use super::books::{Books, Purchase};
 use super::cause::at;
@@ -6,7 +7,7 @@ use super::conclude::One;
 use crate::case::{Charge, money};
 use payments::evidence::Class;
 
-/// This many are named. The rest are counted.
+/// The maximum number of charges that are listed. The rest are counted.
 const NAMED: usize = 5;
 
 /// The reason why an unattributed charge does not change the verdict.

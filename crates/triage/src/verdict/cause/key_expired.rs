@@ -22,8 +22,8 @@ pub(super) fn shows(twice: &Twice<'_, '_>) -> Option<String> {
     ))
 }
 
-/// The time between the attempts, by each clock there is: the provider's and ours, never one against the other unless
-/// nothing else is known.
+/// Returns the times of the two attempts by each available clock. The provider's clock and ours are
+/// mixed in one pair only if a charge has no time.
 fn gaps(
     twice: &Twice<'_, '_>,
     key: &RecordId,

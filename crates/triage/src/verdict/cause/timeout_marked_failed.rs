@@ -66,8 +66,8 @@ fn shows_timeout(twice: &Twice<'_, '_>, payment: &PaymentRow, reason: Option<&st
             .any(|request| request.key == payment.key && matches!(request.status, Some(408 | 504)))
 }
 
-/// Whether a charge was begun after an instant of our clock: by our clock where that can be told, else by the
-/// provider's, with room for the difference of the two.
+/// Whether the charge `other` began after `failed`. It uses our clock if possible, and otherwise
+/// the provider's with a margin for clock skew.
 fn begun_after(
     twice: &Twice<'_, '_>,
     first: &Placed<'_>,
