@@ -58,7 +58,7 @@ pub struct Adapter {
     pub objects: Vec<ObjectKind>,
     /// The fields where a merchant may put its own ids. Each entry of an object counts as a field.
     pub link_fields: Vec<Pointer>,
-    /// The same for fields that only a wrapper has.
+    /// The fields for a merchant's ids that exist only on a wrapper, such as a Checkout Session.
     pub wrapper_fields: Vec<Pointer>,
     /// The field in which the adapter's file expects our payment's id.
     pub reference_field: Option<Pointer>,
@@ -291,12 +291,12 @@ pub enum Shape {
     One,
     List {
         items: Pointer,
-        /// The way to further pages. Without it, the list may be incomplete.
+        /// How to fetch further pages. Without it, the list may be incomplete.
         paging: Option<Paging>,
     },
 }
 
-/// The way to the further pages of a list.
+/// The pagination settings of a list.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Paging {
     /// The field that says whether more pages follow. Without it, a cursor means that they do.
@@ -336,12 +336,12 @@ pub enum Sorting {
     NewestFirst,
 }
 
-/// Whether the items of a list say everything about their charges.
+/// Whether the items of a list are complete charges or summaries.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Detail {
     #[default]
     Whole,
-    /// An item of ours is read again by its id.
+    /// The items are summaries, so each that is ours is fetched again by its id.
     Abridged,
 }
 
@@ -392,11 +392,11 @@ pub struct NoSuchObject {
     pub proof: Proof,
 }
 
-/// What a "no such object" response shows.
+/// What a "no such object" response proves.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Proof {
     #[default]
     Absence,
-    /// The provider also gives it for some payments that exist.
+    /// It proves nothing, because the provider also returns it for some payments that exist.
     None,
 }

@@ -45,11 +45,11 @@ use together::{Lists, OnRateLimit};
 pub struct Heard {
     /// The charges that may be ours.
     pub hits: Vec<Observed>,
-    /// The state of knowledge about charges that are not among them.
+    /// Whether there may be other charges besides `hits`.
     pub rest: Rest,
 }
 
-/// The meaning of a response for charges that are not in it. Later variants are worse.
+/// How complete the result of a look-up is. Later variants are worse.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Rest {
     /// There are no other charges with this id or in this period.
@@ -124,7 +124,8 @@ impl<'q> Wanted<'q> {
         match self {
             Self::Anything => Ok(()),
             Self::MadeIn(window) => {
-                // Providers are asked by the second, and list all of the first and the last one.
+                // The period is sent in whole seconds, and providers include all of its first and
+                // last second.
                 let inside = charge.created_at.zip(window).is_some_and(|(at, span)| {
                     (span.from.timestamp()..=span.to.timestamp()).contains(&at.timestamp())
                 });
@@ -283,7 +284,8 @@ impl<'a> Asking<'a> {
                 Err(rest) => (Vec::new(), rest),
             },
             Shape::List { .. } => match self.list(look_up, query, trace).await {
-                // Whether our charge is on the first page of an unfiltered list is chance, and two look-ups must agree.
+                // Discard an unfiltered list. Our charge would be on its first page only by chance,
+                // and repeated look-ups must agree.
                 Ok(list) if matches!(list.rest, Rest::Unsupported(_)) => {
                     (Vec::new(), list.rest.clone())
                 }
@@ -314,7 +316,7 @@ impl<'a> Asking<'a> {
                     Err(rest) => rest,
                 }
             } else if look_up.matched.is_none() {
-                // A list by time holds everybody's charges.
+                // A list by time is expected to include other payments' charges.
                 continue;
             } else {
                 Rest::Foreign

@@ -1,4 +1,4 @@
-//! Asks a provider about payments that are known to be paid, and remembers what that showed.
+//! Calibrates a provider by looking up payments that are known to be paid, and caches the result.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, MutexGuard, PoisonError};
@@ -46,7 +46,7 @@ impl HttpProvider {
             .unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// The adapter with everything that is known about this shop.
+    /// Returns the adapter with the links that calibration has learned.
     pub(super) fn adapter(&self) -> Arc<Adapter> {
         Arc::clone(&self.calibrations().adapter)
     }
@@ -77,7 +77,7 @@ impl HttpProvider {
         calibrations.reports.insert(report.database.clone(), report);
     }
 
-    /// Asks about a few paid rows, and uses the result from now on.
+    /// Looks up a few paid rows, and uses the resulting calibration for later look-ups.
     pub async fn calibrate(
         &self,
         database: &str,

@@ -42,7 +42,7 @@ pub enum FixedRequest<'q> {
 /// The inputs of a status query.
 #[derive(Debug, Clone)]
 pub struct Question {
-    /// Our id of the payment, as the provider was sent it.
+    /// Our payment id, as it was sent to the provider.
     pub reference: PlainId,
     /// The time at which the payment was created.
     pub created_at: Instant,
@@ -91,7 +91,7 @@ impl StatusQuery {
         }
     }
 
-    /// Whether the second credential has its form. Nothing else is put into a request.
+    /// Whether the second credential has the expected format. An invalid one is never sent.
     pub fn accepts_user(self, user: &str) -> bool {
         let is_plain = |text| PlainId::new(text).is_some();
         match self {

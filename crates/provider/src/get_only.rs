@@ -56,7 +56,7 @@ pub struct Reply {
     /// The number of seconds that the server asks us to wait.
     pub retry_after_s: Option<u64>,
     pub request_id: Option<String>,
-    /// The age of an earlier response that stands in because the provider refused a repeated query.
+    /// The age of a cached response that was reused because the provider refused a repeated query.
     pub reused_after: Option<Seconds>,
 }
 
@@ -87,7 +87,7 @@ pub enum NoReply {
     /// The body exceeds the size limit.
     #[error("the response is larger than the size limit")]
     TooLarge,
-    /// It holds the status and the provider's message, with secrets masked.
+    /// The login failed. The text has the status and the provider's message, with secrets masked.
     #[error("the login failed with {0}")]
     Login(String),
     #[error("the response does not have the provider's signature")]

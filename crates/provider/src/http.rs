@@ -56,7 +56,7 @@ pub enum OpenError {
         name: ProviderName,
         variable: String,
     },
-    /// The second credential is not set, or does not have its form.
+    /// The second credential is not set, or has the wrong format.
     #[error("provider {name}: the environment variable {variable} must hold {expected}")]
     UserUnusable {
         name: ProviderName,

@@ -63,12 +63,13 @@ impl FollowUp {
     }
 }
 
-/// Whose entries the list of a follow-up holds.
+/// Whether a follow-up's list covers one charge or the whole account.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Extent {
-    /// Those of one charge, on one page. `more` is the field that says whether that page is all.
+    /// The list has one charge's entries, on one page. `more` is the field that indicates further
+    /// pages.
     Charge { more: Option<Pointer> },
-    /// Those of the whole account, because the provider has no filter by charge.
+    /// The list has the whole account's entries, because the provider has no filter by charge.
     Account {
         paging: Paging,
         /// The responses that stand for an empty list.
@@ -79,10 +80,10 @@ pub enum Extent {
 /// The content of a follow-up, which decides what its failure means.
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
 pub enum Topic {
-    /// Without them the charge is no evidence.
+    /// If the refunds cannot be read, the charge is not used as evidence.
     #[default]
     Refunds,
-    /// Without them the charge counts, and the answer says what is missing.
+    /// If the disputes cannot be read, the charge still counts, with a note on what is missing.
     Disputes,
 }
 
@@ -91,7 +92,8 @@ pub enum ObjectRole {
     /// The object reports what happened to the money.
     #[default]
     Charge,
-    /// It only refers to a charge. Its own status counts while it refers to none.
+    /// The object only refers to a charge, as a Checkout Session does. Its own status is used until
+    /// it has a charge.
     Wrapper,
 }
 
@@ -104,7 +106,8 @@ pub struct RelatedList {
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Fields {
-    /// The first that holds an id is the charge's main id. The last is the object's own.
+    /// The id fields. The first that has a value is the charge's main id, and the last is the
+    /// object's own id.
     pub provider_ref: Vec<Pointer>,
     /// The value that stands for "no id yet". The first alias then names the charge.
     pub placeholder_id: Option<String>,

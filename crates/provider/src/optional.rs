@@ -23,7 +23,7 @@ pub enum Guarantee {
     Off,
 }
 
-/// The adapter leaves nothing to declare about this filter.
+/// The adapter has no optional look-up that uses this filter.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 #[error(
     "this adapter has no optional look-up by {0}. Remove the line, or set `consistency` in an adapter file of your own"

@@ -11,7 +11,7 @@ use super::template::encoded;
 
 const NO_LIST: &str = "the response has no list where the adapter expects one";
 
-/// The field under which an item of a nested list finds the object that holds it.
+/// The JSON field through which an item of a nested list can refer to its parent object.
 const PARENT: &str = "parent";
 
 #[derive(Debug, Default)]

@@ -149,7 +149,7 @@ impl Template {
         }
     }
 
-    /// Parses a template that need not select anything.
+    /// Parses a template that need not contain an id or a period.
     pub fn parse_unfiltered(text: &str) -> Result<Self, String> {
         if !text.starts_with('/') {
             return Err(
@@ -198,7 +198,7 @@ impl Template {
         }
     }
 
-    /// The template that is only an id, as a status query takes it.
+    /// Creates a template that consists of a single id, for a status query.
     pub fn of(id: Id) -> Self {
         Self(vec![Piece::Id(id)])
     }

@@ -17,7 +17,7 @@ use super::super::page::{self, Page, target_with_cursor};
 use super::together::Key;
 use super::{Asking, Expectation};
 
-/// A person waits for the answer, so a longer list is not read to its end.
+/// The most pages that are read, because an operator is waiting for the result.
 const MOST_PAGES: usize = 10;
 
 pub(super) type AccountLists = Mutex<BTreeMap<Key, Arc<AccountList>>>;

@@ -58,7 +58,7 @@ impl Asking<'_> {
         };
         let is_empty = charges.is_empty();
         charges.retain(|charge| charge.refs.contains(id));
-        // Of several attempts under one id, the one that took the money stands for it.
+        // If several attempts share the id, use the one that moved money.
         charges.sort_by_key(|charge| charge.class.moved_money());
         match charges.pop() {
             None if !is_empty => Err(silent(

@@ -1,5 +1,5 @@
-//! Completes a charge whose first response is not the whole truth: an abridged item of a list, or a
-//! charge whose refunds or disputes need a request of their own.
+//! Completes a charge whose first response is incomplete: an abridged list item, or a charge whose
+//! refunds or disputes need a separate request.
 
 use payments::evidence::LookupStep;
 use payments::ids::ProviderRef;
@@ -14,7 +14,8 @@ use super::follow::target;
 use super::{Asking, Expectation, Rest, silent};
 use crate::template::Values;
 
-/// The field of a charge under which its fields and states find the list of the follow-up.
+/// The JSON field under which the follow-up's list is added to the charge, so that the adapter's
+/// fields and states can refer to it.
 const FOLLOW_UP: &str = "follow_up";
 
 impl Asking<'_> {

@@ -16,7 +16,8 @@ use super::{Asking, Listed, Rest, Wanted};
 /// The number of pages of a [`ChargeList`] that are in memory at once.
 const PAGES_AT_ONCE: usize = 6;
 
-/// Up to this many charges are asked about their wrappers one by one. For more, listing the wrappers is cheaper.
+/// The most charges whose wrappers are fetched one by one. For more, listing the wrappers is
+/// cheaper.
 const FEW_CHARGES: usize = 2;
 
 /// Most customers pay within this time of opening a checkout. Older wrappers are asked for one by one.

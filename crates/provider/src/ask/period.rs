@@ -124,7 +124,8 @@ impl<'a> Asking<'a> {
         with_summary(with_limit(joined(first, slices), budget), in_a_row)
     }
 
-    /// Reads the first page of each slice. Neighbours share one moment, so that nothing falls between them.
+    /// Reads the first page of each slice. Adjacent slices share their boundary, so that no charge
+    /// is missed.
     async fn begin_slices(&self, look_up: &LookUp, window: Window) -> Vec<Slice> {
         let count = u64::try_from(SLICES).unwrap_or(1);
         let length = age(window.from, window.to.min(clock::now())).0;

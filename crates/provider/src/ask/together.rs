@@ -35,13 +35,14 @@ pub(super) type Lists = BTreeMap<Key, Listed>;
 /// The reaction to a 429. The rate is halved in either case.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum OnRateLimit {
-    /// The request fails, so that a person who waits for one payment is told at once.
+    /// The request fails, so that an operator who is waiting for one payment sees the error at
+    /// once.
     Report,
     /// The request is repeated after a short pause, so that one refusal does not waste a long list.
     Retry,
 }
 
-/// Selects the searches that are made ahead.
+/// Selects the searches that are prefetched.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Searches {
     /// Only those that cover several payments. A payment may turn out not to need its own.
@@ -58,7 +59,7 @@ struct Search<'a> {
 }
 
 impl<'a> Asking<'a> {
-    /// Returns a state for requests that run beside others. It sees the lists that were read ahead.
+    /// Returns a separate state for concurrent requests. It shares the prefetched lists.
     pub fn fork(&self, account: Option<ProviderAccount>) -> Self {
         Self {
             queries: self.queries,

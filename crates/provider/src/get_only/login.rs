@@ -31,7 +31,7 @@ pub(super) struct Tokens {
 #[derive(Default)]
 struct State {
     current: Option<(SecretString, Instant)>,
-    /// A request that is under way may still have used it.
+    /// The previous token. It is kept for masking, because a request in progress may have used it.
     previous: Option<SecretString>,
 }
 
