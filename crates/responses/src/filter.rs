@@ -2,7 +2,7 @@
 
 use crate::line::{Fault, Response};
 
-/// An empty list accepts everything.
+/// The methods and paths of the requests to count. An empty list accepts everything.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct Filter {
     pub methods: Vec<String>,

@@ -94,7 +94,7 @@ impl Follower {
         }
     }
 
-    /// Reads a bounded piece of what is new. After an error, a later call may succeed again.
+    /// Reads a bounded chunk of new data. After an error, a later call may succeed again.
     pub fn read(&mut self, now: Instant) -> Result<Progress, FollowError> {
         self.notice_rotation(now)?;
         self.tally.forget_old(now);
@@ -158,7 +158,8 @@ impl Follower {
     fn begin(&mut self, mut current: Cursor, now: Instant) -> Result<(), FollowError> {
         let mut start = seek::find_start(current.file(), self.tally.parser(), now)?;
         current.skip_to(start);
-        // The newest rotated file is always looked at: it shows that an empty log is a quiet one.
+        // Always read the newest rotated file, which can show that the current log is empty only
+        // for lack of traffic.
         let earlier = rotated::find(&self.path, Instant::MIN_UTC);
         for file in earlier.iter().rev().take(MOST_ROTATED) {
             if start > 0 {

@@ -35,7 +35,7 @@ pub struct Counts {
 const OFFENDERS_LISTED: usize = 50;
 const OFFENDERS_WINDOW: Seconds = Seconds(900);
 
-/// Stands for a scope or a route that the source does not have.
+/// The placeholder for a scope or a route that the source does not have.
 pub const ABSENT: &str = "-";
 
 fn most_frequent(offenders: impl IntoIterator<Item = Offender>) -> Vec<Offender> {

@@ -125,7 +125,7 @@ impl Prometheus {
         token: Option<SecretString>,
         timeout: Duration,
     ) -> Result<Self, QueryError> {
-        // The result only says whether another part of the program has installed it already.
+        // This fails only if a default crypto provider is already installed, which is fine.
         let _ = rustls::crypto::ring::default_provider().install_default();
         let mut builder = Client::builder()
             .user_agent(concat!("unstuck/", env!("CARGO_PKG_VERSION")))

@@ -15,7 +15,8 @@ use crate::{ABSENT, Counts, HOUR, OFFENDERS_WINDOW};
 /// The most offenders kept for one minute. Further ones are added up in one row.
 const OFFENDERS_PER_MINUTE: usize = 500;
 
-/// After this many unreadable lines in a row, an empty window is no longer taken for a quiet one.
+/// After this many unreadable lines in a row, an empty window counts as an error and not as a lack
+/// of traffic.
 const UNREADABLE_IN_A_ROW: u64 = 20;
 
 /// The options for reading a log.
@@ -197,7 +198,7 @@ impl Tally {
         merge(of_minute, id, &offender);
     }
 
-    /// Drops what has left the hour.
+    /// Drops the counts that are older than an hour, and the offenders that have left their window.
     pub fn forget_old(&mut self, now: Instant) {
         self.seconds = self.seconds.split_off(&HOUR.before(now));
         self.lines = self.lines.split_off(&minute_of(HOUR.before(now)));

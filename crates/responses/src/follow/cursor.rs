@@ -92,7 +92,8 @@ impl Cursor {
         self.identity == other.identity
     }
 
-    /// Compares the content, because the file may already have grown past our offset again.
+    /// Whether the file was truncated. It compares content, because the file may already have grown
+    /// past our offset again.
     pub(super) fn was_truncated(&self) -> bool {
         self.matches_last_bytes(&self.file).is_ok_and(|same| !same)
     }

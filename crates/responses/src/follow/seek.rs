@@ -30,7 +30,7 @@ pub(super) fn find_start(file: &File, parser: &Parser, now: Instant) -> io::Resu
     if hour >= limit {
         return Ok(hour);
     }
-    // Where the newest lines have no readable time, the search means nothing.
+    // The search is unreliable if the newest lines have no readable time.
     if newest_time(file, length.saturating_sub(PROBE), parser, now)?.is_none() {
         return Ok(limit);
     }

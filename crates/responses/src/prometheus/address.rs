@@ -11,7 +11,8 @@ pub enum PlainHttp {
     Allowed,
 }
 
-/// The text never repeats the address, which may hold a misplaced password.
+/// The reason why an address is invalid. The message never repeats the address, which may hold a
+/// password.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, thiserror::Error)]
 pub enum AddressError {
     #[error("must be an address such as \"https://prometheus.example.com\"")]

@@ -18,8 +18,8 @@ use crate::{ABSENT, Counts, OFFENDERS_WINDOW};
 /// The seconds between two samples of the range query.
 pub(super) const STEP: i64 = 60;
 
-/// A minute is filed this long before its end. The five-minute window then holds exactly five of
-/// them, even when the database's clock differs a little from ours.
+/// A minute's counts are timestamped this long before the minute ends. The five-minute window then
+/// holds exactly five minutes of counts, even if the database's clock differs slightly from ours.
 const FILED_BEFORE_END: Seconds = Seconds(15);
 
 const STATUS_LABELS: [&str; 7] = [
@@ -183,7 +183,8 @@ fn increases(samples: &Samples, scraped: Option<&BTreeSet<i64>>) -> Samples {
     for (&at, &value) in samples {
         let was_scraped = scraped.is_some_and(|times| times.contains(&(at - STEP)));
         let increase = match previous {
-            // The first value of a process, also after a gap, may have grown at any time before.
+            // Skip a process's first sample, and the first after a gap, because it is not known
+            // when the counter grew.
             _ if !was_scraped => None,
             Some(before) if value >= before => Some(value - before),
             // The process has restarted, or it has sent this status for the first time.
