@@ -10,8 +10,8 @@ use super::out::{CommandResult, ExitCode, Failure, Out};
 use super::settings::{Settings, connect};
 use load::{Loader, NotLoaded};
 use payments::ids::ProviderName;
-use provider::settlement::error::BadReport;
-use provider::settlement::format::{FORMATS, Format};
+use settlement::error::BadReport;
+use settlement::format::{FORMATS, Format};
 
 /// Loads each report separately, so that a bad one does not stop the others.
 pub async fn run(args: &ReconcileArgs, settings: &Settings, out: &mut Out<'_>) -> CommandResult {

@@ -116,7 +116,14 @@ pub fn provider_only_reads(source: &Source) -> Vec<Broken> {
         r"\.(?:post|put|patch|delete)\s*\(|\bMethod\s*::\s*(?:POST|PUT|PATCH|DELETE|CONNECT|from_bytes)|\bClient\s*::\s*request\b",
     );
     let rule = "outside the demo a provider is only asked with GET, or with a fixed request";
-    let rooms = ["provider", "responses", "store", "engine", "unstuck"];
+    let rooms = [
+        "provider",
+        "responses",
+        "store",
+        "engine",
+        "settlement",
+        "unstuck",
+    ];
     let mut broken = only_in(source, &rooms, &verbs, rule);
     let post = broken.iter().position(|one| one.found.starts_with(".post"));
     if let Some(post) = post.filter(|_| source.path == FIXED_REQUESTS) {

@@ -41,7 +41,6 @@ mod page;
 mod read;
 mod refund_list;
 mod requests;
-pub mod settlement;
 mod template;
 mod window;
 

@@ -5,10 +5,10 @@ use std::path::PathBuf;
 use chrono::FixedOffset;
 use clap::{Args, ValueEnum};
 
-use provider::settlement::amount::Mark;
-use provider::settlement::format::FORMATS;
-use provider::settlement::options::{LongIds, Options, TextEncoding};
-use provider::settlement::time::{DateOrder, offset};
+use settlement::amount::Mark;
+use settlement::format::FORMATS;
+use settlement::options::{LongIds, Options, TextEncoding};
+use settlement::time::{DateOrder, offset};
 
 #[derive(Debug, Clone, PartialEq, Eq, Args)]
 #[command(

@@ -2,7 +2,7 @@
 
 use payments::ids::{EvidenceId, LogId};
 use payments::time::{Instant, Seconds};
-use provider::settlement::time::{BadTime, Dates};
+use settlement::time::{BadTime, Dates};
 
 /// The start of a time range.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

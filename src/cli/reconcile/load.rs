@@ -10,11 +10,11 @@ use tokio::task::{JoinError, spawn_blocking};
 use crate::cli::out::Out;
 use monitor::store_error::StoreError;
 use payments::ids::{Operator, ProviderName};
-use provider::settlement::error::BadReport;
-use provider::settlement::format::Format;
-use provider::settlement::line::{Line, Part};
-use provider::settlement::options::Options;
-use provider::settlement::report::{Report, Summary, fingerprint};
+use settlement::error::BadReport;
+use settlement::format::Format;
+use settlement::line::{Line, Part};
+use settlement::options::Options;
+use settlement::report::{Report, Summary, fingerprint};
 use store::postgres::PgStore;
 use store::settlement::{Begun, NotSettled, Settled, Settling};
 

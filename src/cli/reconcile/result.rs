@@ -8,7 +8,7 @@ use crate::cli::args::ReconcileArgs;
 use crate::cli::out::{ExitCode, Out};
 use payments::money::Totals;
 use payments::time::stamp;
-use provider::settlement::format::Format;
+use settlement::format::Format;
 use store::settlement::Settled;
 
 pub(super) fn print(

@@ -8,7 +8,7 @@ use crate::cli::args::ReconcileArgs;
 use crate::cli::out::{CommandResult, ExitCode, Failure, Out};
 use crate::cli::settings::{Settings, connect};
 use console::world::Acting;
-use provider::settlement::report::fingerprint;
+use settlement::report::fingerprint;
 use store::settlement::{NotSettled, Settling, Withdrawal};
 
 pub(super) async fn run(

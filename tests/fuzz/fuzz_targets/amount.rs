@@ -2,7 +2,7 @@
 
 #![no_main]
 
-use provider::settlement::amount::{Decimals, Mark, decimal};
+use settlement::amount::{Decimals, Mark, decimal};
 
 libfuzzer_sys::fuzz_target!(|text: &str| {
     let mut decimals = Decimals::CommaSeparated;

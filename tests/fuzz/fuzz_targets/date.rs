@@ -2,7 +2,7 @@
 
 #![no_main]
 
-use provider::settlement::time::Dates;
+use settlement::time::{Dates};
 
 libfuzzer_sys::fuzz_target!(|input: (&str, &str)| {
     let (text, zone) = input;

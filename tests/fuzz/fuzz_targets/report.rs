@@ -2,9 +2,9 @@
 
 #![no_main]
 
-use provider::settlement::format::FORMATS;
-use provider::settlement::options::Options;
-use provider::settlement::report::Report;
+use settlement::format::{FORMATS};
+use settlement::options::{Options};
+use settlement::report::{Report};
 
 libfuzzer_sys::fuzz_target!(|bytes: &[u8]| {
     let file = tempfile::NamedTempFile::new().unwrap();

@@ -8,9 +8,3 @@ mod address;
 mod declared;
 #[cfg(test)]
 mod file;
-#[cfg(test)]
-mod settlement_files;
-#[cfg(test)]
-mod settlement_report;
-#[cfg(test)]
-mod settlement_values;

@@ -5,8 +5,8 @@ use payments::money::Money;
 use payments::time::Instant;
 use proptest::prelude::*;
 use proptest::test_runner::{Config, RngSeed};
-use provider::settlement::amount::{BadAmount, Decimals, Mark, decimal};
-use provider::settlement::time::{BadTime, DateOrder, Dates, offset};
+use settlement::amount::{BadAmount, Decimals, Mark, decimal};
+use settlement::time::{BadTime, DateOrder, Dates, offset};
 
 #[test]
 fn amounts_are_read_exactly_or_not_at_all() {

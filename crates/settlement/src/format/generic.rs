@@ -4,8 +4,8 @@
 //! its currency.
 
 use super::{AmountColumn, Footer, Format, Row, key};
-use crate::settlement::amount::minor;
-use crate::settlement::line::{Item, Line, LineKind};
+use crate::amount::minor;
+use crate::line::{Item, Line, LineKind};
 
 pub(super) const FORMAT: Format = Format {
     name: "generic",

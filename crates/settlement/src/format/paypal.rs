@@ -2,8 +2,8 @@
 //! unsigned minor units, and another column says debit or credit.
 
 use super::{Footer, Format, Row};
-use crate::settlement::amount;
-use crate::settlement::line::{Item, Line, LineKind, Part};
+use crate::amount;
+use crate::line::{Item, Line, LineKind, Part};
 use payments::money::Money;
 
 pub(super) const FORMAT: Format = Format {

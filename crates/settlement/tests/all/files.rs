@@ -6,14 +6,14 @@ use std::io::{Cursor, Write as _};
 
 use payments::money::Money;
 use proptest::prelude::*;
-use provider::settlement::amount::Mark;
-use provider::settlement::line::{Line, LineKind};
-use provider::settlement::options::{LongIds, Options, TextEncoding};
-use provider::settlement::time::{DateOrder, offset};
+use settlement::amount::Mark;
+use settlement::line::{Line, LineKind};
+use settlement::options::{LongIds, Options, TextEncoding};
+use settlement::time::{DateOrder, offset};
 use zip::write::SimpleFileOptions;
 
-use crate::settlement_report::loaded_with;
-use crate::settlement_values::{NOTATIONS, seeded, written};
+use crate::report::loaded_with;
+use crate::values::{NOTATIONS, seeded, written};
 
 const CLEAN: &str = "ref,type,amount,currency,at,order,note\n\
     tr_1,charge,12.05,EUR,2026-11-03 09:00:00,S-1,Cable\n\

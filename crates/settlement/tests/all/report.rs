@@ -1,10 +1,10 @@
 //! Every provider's columns, and what happens to files on their way.
 
-use provider::settlement::error::BadReport;
-use provider::settlement::format::{FORMATS, Format};
-use provider::settlement::line::{Line, Part};
-use provider::settlement::options::Options;
-use provider::settlement::report::{Report, Summary};
+use settlement::error::BadReport;
+use settlement::format::{FORMATS, Format};
+use settlement::line::{Line, Part};
+use settlement::options::Options;
+use settlement::report::{Report, Summary};
 
 fn form(name: &str) -> &'static Format {
     FORMATS

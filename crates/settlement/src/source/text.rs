@@ -9,10 +9,10 @@ use encoding_rs::{Encoding, UTF_16BE, UTF_16LE, WINDOWS_1252};
 use encoding_rs_io::DecodeReaderBytesBuilder;
 
 use super::{Decoding, EachRecord, End, LARGEST_FILE, LONGEST, Record, clean, refuse_other_files};
-use crate::settlement::error::BadReport;
-use crate::settlement::format::Format;
-use crate::settlement::options::Options;
-use crate::settlement::table::MOST_ABOVE;
+use crate::error::BadReport;
+use crate::format::Format;
+use crate::options::Options;
+use crate::table::MOST_ABOVE;
 
 /// The bytes from which the encoding and the delimiter are detected.
 const SAMPLE: u64 = 64 * 1024;

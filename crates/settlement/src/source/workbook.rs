@@ -8,9 +8,9 @@ use calamine::{DataRef, Reader as _, SheetType, SheetVisible, Xlsx, XlsxError};
 use zip::ZipArchive;
 
 use super::{Decoding, EachRecord, End, Record, clean};
-use crate::settlement::error::BadReport;
-use crate::settlement::format::Format;
-use crate::settlement::table::MOST_ABOVE;
+use crate::error::BadReport;
+use crate::format::Format;
+use crate::table::MOST_ABOVE;
 
 /// The largest workbook after unpacking, in bytes. Its table of texts is held in memory.
 const LARGEST_WORKBOOK: u64 = 256 * 1024 * 1024;

@@ -3,9 +3,9 @@
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 
-use crate::settlement::amount::{Decimals, decimal};
-use crate::settlement::line::{LineKind, Part};
-use crate::settlement::time::Dates;
+use crate::amount::{Decimals, decimal};
+use crate::line::{LineKind, Part};
+use crate::time::Dates;
 use payments::money::Money;
 use payments::time::Instant;
 

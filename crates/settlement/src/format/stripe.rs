@@ -4,7 +4,7 @@
 
 use super::row::Types;
 use super::{AmountColumn, Footer, Format, Row};
-use crate::settlement::line::{Item, Line, LineKind, Part, Share, Side};
+use crate::line::{Item, Line, LineKind, Part, Share, Side};
 use payments::money::Money;
 
 pub(super) const FORMAT: Format = Format {

@@ -1,0 +1,8 @@
+//! Tests of the public interface of `settlement`.
+
+#[cfg(test)]
+mod files;
+#[cfg(test)]
+mod report;
+#[cfg(test)]
+mod values;
