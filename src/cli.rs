@@ -41,8 +41,8 @@ use config::ConfigInputs;
 use config::schema::Document;
 use out::{CommandResult, ExitCode, Failure, Out};
 use payments::time::stamp;
+use pgconnect::Variable;
 use settings::Settings;
-use store::address::Variable;
 
 /// The console for stuck payments: it monitors them, looks them up at the provider and resumes
 /// them. It cannot delete a record.

@@ -33,8 +33,8 @@ use payments::environment::{Environment, EnvironmentKind};
 use payments::ids::{Operator, ProviderName};
 use payments::policy::{Context, Policy};
 use payments::time::Seconds;
+use pgconnect::Variable;
 use provider::{HttpProvider, Limits};
-use store::address::Variable;
 use store::options::StoreOptions;
 use store::postgres::PgStore;
 

@@ -6,7 +6,7 @@ use console::world::lesson::Practice;
 
 use crate::cli::args::{Common, DemoArgs};
 use crate::cli::out::{CommandResult, Failure, Out};
-use store::address::Variable;
+use pgconnect::Variable;
 
 /// The message that says how to get a build with the demo.
 const MISSING: &str = "This is a production build of unstuck, which does not include the demo. Install the package \

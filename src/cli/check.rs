@@ -8,8 +8,8 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
+use pgconnect::Variable;
 use serde_json::{Value, json};
-use store::address::Variable;
 
 use super::args::{CheckArgs, CheckFormat};
 use super::out::Hearing;

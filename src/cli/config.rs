@@ -24,8 +24,8 @@ use payments::environment::Environment;
 use payments::evidence::Mode;
 use payments::policy::Policy;
 use payments::time::Seconds;
+use pgconnect::PasswordCommand;
 use provider::Adapter;
-use store::address::PasswordCommand;
 use store::mapping::Mapping;
 use store::own_rules::RuleSettings;
 

@@ -11,7 +11,7 @@ use crate::shell::{open, terminal};
 use console::world::Acting;
 use console::world::team::Seat;
 use engine::live::Cadence;
-use store::address::Variable;
+use pgconnect::Variable;
 
 /// Opens the console and runs it until the user quits.
 ///

@@ -11,7 +11,7 @@ use super::out::{ExitCode, Out};
 use super::settings::{OPERATOR, Settings, connect};
 use console::world::Acting;
 use engine::clock;
-use store::address::Variable;
+use pgconnect::Variable;
 use store::own_rules::Replacement;
 use store::postgres::PgStore;
 

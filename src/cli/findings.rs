@@ -21,7 +21,7 @@ use payments::policy::Context;
 use payments::rule::RuleState;
 use payments::settlement::Break;
 use payments::text::safe_text;
-use store::address::Variable;
+use pgconnect::Variable;
 
 #[derive(Debug, Clone, PartialEq, Eq, Args)]
 #[command(

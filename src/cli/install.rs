@@ -12,7 +12,7 @@ use super::out::{CommandResult, ExitCode, Failure, Out};
 use super::settings::Settings;
 use monitor::store_error::StoreError;
 use payments::environment::{Environment, EnvironmentKind};
-use store::address::{Address, AddressError, Variable};
+use pgconnect::{Address, AddressError, Variable};
 use store::install::{self, Script};
 use store::mapping::{Mapping, built_in};
 use store::options::StoreOptions;

@@ -10,7 +10,7 @@ use super::settings;
 use crate::shell::film::{self, CannotPlay, Film, Recording};
 use crate::shell::replay;
 use console::ui::Look;
-use store::address::Variable;
+use pgconnect::Variable;
 
 /// Plays a recording until the user quits. Reads no configuration and no database address.
 pub async fn run(

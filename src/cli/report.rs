@@ -14,7 +14,7 @@ use engine::report::{DEFAULT_PERIOD, Subject, gather};
 use engine::session::Session;
 use payments::query::Window;
 use payments::time;
-use store::address::Variable;
+use pgconnect::Variable;
 
 #[derive(Debug, Clone, PartialEq, Eq, Args)]
 #[command(

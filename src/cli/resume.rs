@@ -19,7 +19,7 @@ use engine::session::Session;
 use guard::saved_plan::PlanId;
 use payments::ids::OrderId;
 use payments::time::Seconds;
-use store::address::Variable;
+use pgconnect::Variable;
 
 pub(super) use report::{ADOPT, ADOPT_EXPLAINED};
 

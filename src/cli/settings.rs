@@ -26,8 +26,8 @@ use payments::ids::ProviderName;
 use payments::policy::{Context, Policy};
 use payments::text::glyphs::Charset;
 use payments::time::Seconds;
+use pgconnect::{Address, AddressError, Variable};
 use provider::Adapter;
-use store::address::{Address, AddressError, Variable};
 use store::mapping::{Mapping, built_in};
 use store::own_rules::RuleSettings;
 

@@ -27,7 +27,7 @@ use ::triage::reply::{Language, customer};
 use ::triage::verdict::{self, Cause, Confidence, OrderAnswer, Triage, Verdict};
 use find::Refused;
 use gather::Search;
-use store::address::Variable;
+use pgconnect::Variable;
 
 /// Prints the verdict for an evidence bundle, without a database or a provider.
 pub fn from_bundle(

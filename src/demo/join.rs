@@ -12,7 +12,7 @@ use crate::cli::settings;
 use console::world::SecondOperator;
 use demo::world::JoinInfo;
 use payments::ids::Operator;
-use store::address::{Address, Variable};
+use pgconnect::{Address, Variable};
 use store::options::StoreOptions;
 
 /// The approver's default name.

@@ -311,7 +311,7 @@ const GROUPS: &[(&str, &[Limit])] = &[
             (
                 "Timeout of `password_command`.",
                 Time,
-                "crates/store/src/address/command.rs",
+                "crates/pgconnect/src/command.rs",
                 "PATIENCE",
             ),
             (

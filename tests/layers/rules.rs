@@ -122,6 +122,7 @@ pub fn provider_only_reads(source: &Source) -> Vec<Broken> {
         "store",
         "engine",
         "settlement",
+        "pgconnect",
         "unstuck",
     ];
     let mut broken = only_in(source, &rooms, &verbs, rule);

@@ -4,8 +4,8 @@ use std::collections::BTreeMap;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 
+use pgconnect::{Address, PasswordCommand};
 use secrecy::SecretString;
-use store::address::{Address, PasswordCommand};
 use store::options::StoreOptions;
 use store::postgres::PgStore;
 

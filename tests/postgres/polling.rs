@@ -6,9 +6,9 @@ use std::time::Duration;
 use monitor::snapshot::{Attention, Signal, Snapshot};
 use monitor::store_error::StoreError;
 use payments::rule::{Reach, RuleState};
+use pgconnect::Pooling;
 use sqlx::Executor;
 use store::background::Background;
-use store::options::Pooling;
 use store::postgres::PgStore;
 
 use crate::support::cluster;

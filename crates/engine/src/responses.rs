@@ -9,12 +9,12 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use payments::time::{self, Instant, Seconds};
+use pgconnect::Variable;
 use responses::Counts;
 use responses::follow::FollowError;
 use responses::prometheus::{Prometheus, Query, QueryError};
 use responses::tally::{LogOptions, NoCounts};
 use secrecy::SecretString;
-use store::address::Variable;
 use tokio::sync::watch;
 
 use super::clock;

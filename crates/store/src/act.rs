@@ -12,7 +12,6 @@ mod many;
 use serde::Serialize;
 use serde_json::{Value, json};
 
-use super::address::Session;
 use super::postgres::PgStore;
 use super::question::Question;
 use super::reading::{self, Given};
@@ -26,6 +25,7 @@ use monitor::store_error::StoreError;
 use payments::application::CommandEnd;
 use payments::evidence::{Absence, Evidence, LookupOutcome};
 use payments::ids::LogId;
+use pgconnect::Session;
 
 impl PgStore {
     /// Carries out an armed change.

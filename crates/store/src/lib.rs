@@ -10,7 +10,6 @@ use sqlx::{AssertSqlSafe, SqlSafeStr, SqlStr};
 use tokio::time::Instant;
 
 mod act;
-pub mod address;
 mod approvals;
 mod attribution;
 pub mod background;

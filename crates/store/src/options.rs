@@ -5,28 +5,18 @@ use std::time::Duration;
 
 use sqlx::postgres::PgConnectOptions;
 
-use super::address::{self, Address, Session};
 use super::mapping::Mapping;
 use super::own_rules::RuleSettings;
 use monitor::store_error::StoreError;
 use payments::environment::Environment;
 use payments::policy::Policy;
+use pgconnect::{Address, Pooling, Session};
 
 /// What every console connection calls itself.
 pub const APPLICATION: &str = "unstuck";
 
 /// What the one connection that applies an install script calls itself.
 pub const INSTALLER: &str = "unstuck-install";
-
-/// What stands between us and the server.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
-pub enum Pooling {
-    /// Nothing, unless a pooler is noticed: statements are prepared once and kept.
-    #[default]
-    Session,
-    /// A pooler that may hand out a server connection per transaction: nothing is kept between them.
-    Transaction,
-}
 
 /// The kind of program that uses a store.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -99,7 +89,7 @@ impl StoreOptions {
                 Box::pin(address.open(application, self.connect_within)).await
             }
             Server::Options(options) => {
-                Box::pin(address::open(options, application, self.connect_within)).await
+                Box::pin(pgconnect::open(options, application, self.connect_within)).await
             }
         }
     }

@@ -17,15 +17,16 @@ use sqlx::postgres::PgRow;
 use sqlx::{Column as _, Connection as _, Executor as _, Row as _, Statement as _, TypeInfo as _};
 use tokio::time::Instant;
 
-use super::address::Session;
 use super::error::{does_not_fit, is_about_another_server, is_lost, meaning, sqlstate, with_grant};
 use super::mapping::{Planning, built_in};
-use super::options::{APPLICATION, Pooling, StoreOptions};
+use super::options::{APPLICATION, StoreOptions};
 use super::rows::{Field, Reader};
 use super::statement::Checked;
 use super::{clock, operator_role, vouched};
 use monitor::store_error::StoreError;
 use payments::fault::step;
+use pgconnect::Pooling;
+use pgconnect::Session;
 use prefetch::Fetched;
 use request::Wanted;
 pub(super) use request::{Ahead, Given, Request, Then};

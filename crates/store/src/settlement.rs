@@ -11,7 +11,6 @@ use std::time::Duration;
 use serde_json::{Value, json};
 
 use super::act::call::{Answered, Failed, Word, call};
-use super::address::Session;
 use super::options::StoreOptions;
 use super::postgres::PgStore;
 use super::reading;
@@ -19,6 +18,7 @@ use monitor::store_error::StoreError;
 use payments::ids::{LogId, Operator, ProviderName};
 use payments::money::Totals;
 use payments::settlement::{BreakKind, Report};
+use pgconnect::Session;
 
 /// How long a batch, or the comparison of a whole report, may take: a million lines are more than a click.
 const PATIENCE: Duration = Duration::from_mins(10);

@@ -5,7 +5,7 @@ use std::path::Path;
 use super::{EnvironmentConfig, Pooling, policy, responses, secrets};
 use declared::Section;
 use payments::environment::{Environment, EnvironmentKind};
-use store::address::PasswordCommand;
+use pgconnect::PasswordCommand;
 use store::mapping::built_in;
 
 /// Reads every environment. `providers` and `schemas` are the names that it may refer to.

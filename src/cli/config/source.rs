@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use super::{Config, ConfigError, read};
-use store::address::Variable;
+use pgconnect::Variable;
 
 const LONGEST: u64 = 256 * 1024;
 

@@ -6,8 +6,8 @@ use super::{CheckState, Finding};
 use engine::calibration::calibrate;
 use payments::calibration::{Calibration, CalibrationReport};
 use payments::ids::ProviderName;
+use pgconnect::Variable;
 use provider::{Adapter, HttpProvider, OpenError, Right};
-use store::address::Variable;
 use store::postgres::PgStore;
 
 /// `store` is absent when the database could not be reached.

@@ -3,8 +3,8 @@
 use guard::server::{DisabledReason, ServerFacts};
 use monitor::snapshot::Snapshot;
 use payments::answer::Answer;
+use pgconnect::Variable;
 use responses::Counts;
-use store::address::Variable;
 
 use super::{CheckState, Finding};
 use engine::clock;

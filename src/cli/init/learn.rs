@@ -1,7 +1,7 @@
 //! Asks the configured provider about a few recent paid payments, so that the proposal can be checked against its charges.
 
+use pgconnect::Variable;
 use provider::{Adapter, HttpProvider, Limits};
-use store::address::Variable;
 use store::discover::{Discovery, FoundCharge, Learned, PaidPayment};
 use store::postgres::PgStore;
 

@@ -11,7 +11,7 @@ use engine::group::Applying;
 use guard::plan::{Words, letters};
 use guard::saved_plan::{PlanId, Status};
 use payments::policy::Policy;
-use store::address::Variable;
+use pgconnect::Variable;
 
 pub async fn run(
     id: &PlanId,

@@ -17,7 +17,7 @@ use guard::plan::Words;
 use guard::plan_line::PlanLine;
 use guard::saved_plan::{PlanId, Review, StepReport, Verdict};
 use payments::ids::ApprovalId;
-use store::address::Variable;
+use pgconnect::Variable;
 
 /// The requests that `--approve` names.
 #[derive(Debug, Clone, PartialEq, Eq)]

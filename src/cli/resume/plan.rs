@@ -21,7 +21,7 @@ use payments::application::Agreement;
 use payments::evidence::LookupOutcome;
 use payments::ids::{OrderId, PaymentId, RecordId};
 use payments::time::Seconds;
-use store::address::Variable;
+use pgconnect::Variable;
 use triage::search_term::SearchTerm;
 
 /// The word that replaces the scope when a payment is named by its id.

@@ -9,7 +9,7 @@ use crate::shell::export::write_new;
 use guard::saved_plan::{PlanFileError, PlanId, SavedPlan};
 
 use payments::time::{self, Now, Seconds};
-use store::address::Variable;
+use pgconnect::Variable;
 
 /// How long files are kept. A request for approval keeps its plan in use for up to a day after the plan expired.
 const KEPT_FOR: Seconds = Seconds(2 * 86_400);

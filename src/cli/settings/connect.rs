@@ -20,9 +20,10 @@ use payments::live::{Status, Summary};
 use payments::policy::ProviderTerms;
 use payments::rates::Rates;
 use payments::time::Seconds;
+use pgconnect::Pooling;
+use pgconnect::Variable;
 use provider::{Adapter, HttpProvider, Limits, OpenError};
-use store::address::Variable;
-use store::options::{Lifetime, Pooling, StoreOptions};
+use store::options::{Lifetime, StoreOptions};
 use store::postgres::PgStore;
 
 /// Returns a store for these settings. It has not connected yet.

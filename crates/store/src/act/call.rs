@@ -4,10 +4,8 @@ use serde_json::Value;
 use sqlx::postgres::PgRow;
 use sqlx::{Executor, PgConnection};
 
-use crate::address::Session;
 use crate::batch::{Batch, Response, text_literal};
 use crate::error::{is_lost, meaning, sqlstate};
-use crate::options::Pooling;
 use crate::postgres::PgStore;
 use crate::rows::Reader;
 use crate::statement::Checked;
@@ -15,6 +13,8 @@ use crate::vouched;
 use monitor::store_error::StoreError;
 use payments::fault::step;
 use payments::ids::LogId;
+use pgconnect::Pooling;
+use pgconnect::Session;
 
 /// A batch of calls may take this many times as long as one call.
 const BATCH_PATIENCE: u32 = 4;

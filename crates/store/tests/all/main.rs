@@ -1,8 +1,6 @@
 //! What `store` promises, seen from outside.
 
 #[cfg(test)]
-mod address;
-#[cfg(test)]
 mod discover;
 #[cfg(test)]
 mod evasions;

@@ -1,3 +1,5 @@
+mod address;
+
 use std::collections::BTreeMap;
 
 use super::encryption::SslMode;

@@ -14,7 +14,7 @@ use super::password::{self, Password, Passwords};
 use super::place::{Place, Way};
 use super::tunnel;
 use super::{Address, Wanted};
-use crate::options::Pooling;
+use crate::Pooling;
 use monitor::store_error::StoreError;
 use payments::fault::step;
 
@@ -26,13 +26,13 @@ const GREETING: &str = "SELECT pg_catalog.pg_is_in_recovery() AS standby, \
     pg_catalog.pg_backend_pid() AS pid";
 
 /// An open connection and what is known about it.
-pub(crate) struct Session {
-    pub(crate) connection: PgConnection,
-    pub(crate) pooling: Pooling,
+pub struct Session {
+    pub connection: PgConnection,
+    pub pooling: Pooling,
     /// Who we are there, unless a pooler changes it.
-    pub(crate) role: String,
+    pub role: String,
     /// The server process, unless a pooler changes it. It is needed to cancel the first statement.
-    pub(crate) pid: i32,
+    pub pid: i32,
     /// The task that carries an encrypted connection.
     carrying: Option<JoinHandle<()>>,
     standby: bool,
@@ -41,7 +41,7 @@ pub(crate) struct Session {
 
 impl Session {
     /// Says goodbye. Whether the server hears it does not matter.
-    pub(crate) async fn close(self) {
+    pub async fn close(self) {
         let closing = async {
             self.connection.close().await.ok();
             self.carrying?.await.ok()
@@ -76,11 +76,7 @@ enum Wire {
 
 impl Address {
     /// Opens a session; `within` is the time for one server, unless the address says otherwise.
-    pub(crate) async fn open(
-        &self,
-        application: &str,
-        within: Duration,
-    ) -> Result<Session, StoreError> {
+    pub async fn open(&self, application: &str, within: Duration) -> Result<Session, StoreError> {
         let command = match &self.passwords {
             Passwords::Command(command) => {
                 let text = command
@@ -239,7 +235,7 @@ fn usual(options: PgConnectOptions, application: &str) -> PgConnectOptions {
 }
 
 /// Opens a session with options that somebody else made.
-pub(crate) async fn open(
+pub async fn open(
     options: &PgConnectOptions,
     application: &str,
     within: Duration,

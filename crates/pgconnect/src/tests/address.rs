@@ -1,7 +1,7 @@
 //! What an address may ask for, and that no error repeats a piece of a password.
 
+use crate::{Address, AddressError};
 use secrecy::SecretString;
-use store::address::{Address, AddressError};
 
 /// Reads an address in an environment of its own.
 fn read_in(text: &str, variables: &[(&str, &str)]) -> Result<Address, AddressError> {

@@ -21,7 +21,7 @@ use std::time::Duration;
 use secrecy::{ExposeSecret as _, SecretString};
 
 pub use command::PasswordCommand;
-pub(crate) use login::{Session, open};
+pub use login::{Session, open};
 
 use encryption::Encryption;
 use parameters::Parameters;
@@ -30,6 +30,16 @@ use place::Place;
 
 /// Reads one variable of the environment.
 pub type Variable<'v> = &'v dyn Fn(&str) -> Option<String>;
+
+/// What stands between us and the server.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
+pub enum Pooling {
+    /// Nothing, unless a pooler is noticed: statements are prepared once and kept.
+    #[default]
+    Session,
+    /// A pooler that may hand out a server connection per transaction: nothing is kept between them.
+    Transaction,
+}
 
 /// Why an address cannot be used. No text of it holds a value: any of them may be a piece of a password.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -84,7 +94,7 @@ pub struct Address {
 
 impl Address {
     /// Names the servers and the database, without any secret.
-    pub(crate) fn identity(&self) -> String {
+    pub fn identity(&self) -> String {
         let places: Vec<String> = self.places.iter().map(ToString::to_string).collect();
         let database = self.database.as_ref().or(self.user.as_ref());
         format!(
