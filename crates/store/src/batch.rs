@@ -68,24 +68,6 @@ impl Batch {
     }
 }
 
-/// Returns a query without its comment lines, or `None` if it must not be part of a batch.
-///
-/// A query with a semicolon is sent alone, with the protocol that refuses a second statement. The
-/// only semicolons of a batch are therefore our separators, whatever a mapping contains.
-pub(crate) fn batchable(sql: &str) -> Option<String> {
-    let mut text = String::with_capacity(sql.len());
-    let mut is_quoted = false;
-    for line in sql.split_inclusive('\n') {
-        if is_quoted || !line.trim_start().starts_with("--") {
-            is_quoted ^= line.matches('\'').count() % 2 == 1;
-            text.push_str(line);
-        }
-    }
-    let start = text.trim_start();
-    let is_query = start.starts_with("SELECT") || start.starts_with("WITH");
-    (is_query && !text.contains([';', '\0'])).then_some(text)
-}
-
 /// Returns an expression whose value is this text.
 pub(crate) fn text_literal(text: &str) -> String {
     format!(
@@ -148,14 +130,5 @@ mod tests {
             at(-62_167_219_200_000_000),
             "'0001-01-01 00:00:00.000000+00 BC'"
         );
-    }
-
-    #[test]
-    fn only_a_query_without_a_semicolon_joins_a_batch() {
-        let kept = batchable("-- a; b's\nSELECT '\n-- text'\n");
-        assert_eq!(kept.as_deref(), Some("SELECT '\n-- text'\n"));
-        for alone in ["SELECT ';'", "SELECT 1; COMMIT", "SET LOCAL jit = off"] {
-            assert_eq!(batchable(alone), None, "{alone}");
-        }
     }
 }

@@ -12,12 +12,12 @@ use std::sync::Arc;
 use super::mapping::install::Generated;
 use super::mapping::{self, Schema, WriteSupport};
 use super::options::StoreOptions;
-use super::profile::{Installed, NOT_INSTALLED, Profile};
+use super::profile::{Installed, NOT_INSTALLED, Profile, UPGRADE};
 use super::question::Question;
 use super::reading::{self, Ahead, Given, Reading, Then, only};
 use super::rows::{Field, rows};
 use super::statement::Checked;
-use super::version::{self, SchemaVersion, UPGRADE};
+use super::version::{self, SchemaVersion};
 use super::{calls, citus, operator_role};
 use guard::action::Request;
 use guard::server::{DisabledQuery, DisabledReason, ServerFacts};
@@ -323,7 +323,7 @@ impl Bound {
         for (question, statement) in &mut self.profile.questions {
             if let Ok(checked) = statement {
                 match reading.plan(checked).await {
-                    Ok(_) => drop(sql.insert(checked.file().to_owned(), Arc::clone(&checked.sql))),
+                    Ok(_) => drop(sql.insert(checked.file().to_owned(), checked.shared_sql())),
                     Err(StoreError::Database { .. } | StoreError::Contract { .. })
                         if is_older && question.needs() > Installed::No =>
                     {
@@ -340,7 +340,7 @@ impl Bound {
                 continue;
             }
             let name = format!("rules {}: {}", file.rule.id, file.rule.sentence);
-            sql.insert(name, Arc::clone(&file.checked.sql));
+            sql.insert(name, file.checked.shared_sql());
             file.unfit = reading.plan_with(&file.checked, &given).await.err();
         }
         if self.server.citus {

@@ -1,17 +1,10 @@
 //! Finds the indexes that the queries need and the database lacks. Indexes on other servers are not
 //! visible.
 
-use super::mapping;
+use super::mapping::{self, Index};
 use super::postgres::PgStore;
 use super::reading::Reading;
 use monitor::store_error::StoreError;
-
-#[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Index {
-    /// The statement that makes it.
-    pub definition: String,
-    pub why: String,
-}
 
 impl PgStore {
     pub async fn missing_indexes(&self) -> Result<Vec<Index>, StoreError> {

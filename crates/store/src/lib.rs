@@ -23,9 +23,10 @@ pub mod discover;
 mod error;
 pub mod gate;
 mod history;
-pub mod indexes;
+mod indexes;
 pub mod install;
 pub mod installed;
+mod introspection;
 mod known;
 pub mod library;
 mod live;
@@ -47,7 +48,7 @@ pub mod version;
 
 /// The text of a checked statement, for the server.
 fn vouched(checked: &statement::Checked) -> SqlStr {
-    trusted(Arc::clone(&checked.sql))
+    trusted(checked.shared_sql())
 }
 
 /// A checked install script, whole. Never on a console connection.

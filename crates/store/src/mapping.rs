@@ -5,7 +5,7 @@
 
 pub mod built_in;
 mod catalog;
-mod columns;
+pub mod database;
 pub mod file;
 pub mod finish;
 mod identity;
@@ -27,9 +27,9 @@ use payments::time::Seconds;
 use strum::VariantArray as _;
 use triage::case::OrderPaid;
 
-pub use catalog::WriteSupport;
+pub use catalog::{WriteSupport, columns_of};
 use finish::Finish;
-pub(crate) use indexes::missing_indexes;
+pub use indexes::{Index, missing_indexes};
 pub(crate) use profile::profile;
 pub use schema::Schema;
 pub(crate) use schema::resolve;

@@ -12,8 +12,8 @@ pub use replacement::{QueryFile, Replacement};
 
 use crate::gate::{self, Form, Passed};
 use crate::library;
+use crate::mapping::database::Database;
 use crate::profile::{self, Coverage, Profile, RuleFile};
-use crate::reading::Reading;
 use crate::statement::Checked;
 use payments::policy::RulePolicy;
 use payments::rule::Rule;
@@ -124,7 +124,11 @@ pub fn built_in_ids() -> Vec<String> {
 }
 
 /// Adds the team's rules to a profile, and moves the rules that are switched off to its list of those.
-pub(crate) async fn apply(settings: &RuleSettings, profile: &mut Profile, reading: &mut Reading) {
+pub(crate) async fn apply(
+    settings: &RuleSettings,
+    profile: &mut Profile,
+    reading: &mut impl Database,
+) {
     Box::pin(replacement::apply(&settings.replacements, profile, reading)).await;
     let is_off = |rule: &Rule| settings.off.iter().any(|off| off.id == rule.id);
     for own in &settings.own {

@@ -166,7 +166,7 @@ pub(super) async fn poll(
     let db_now = asking.reading.now;
     let profile = &asking.bound.profile;
     let doubt::Doubts { behind, mut doubts } = doubt::read(books, asking).await;
-    doubts.extend(asking.bound.schema.mapping.doubts());
+    doubts.extend(asking.bound.schema.mapping().doubts());
     let counts = counting.read(asking, state.counts.take()).await;
     state.counts = counts.as_ref().ok().cloned();
     let lines = counts.map(|counts| counts.lines);
@@ -313,7 +313,7 @@ impl SlowQueries {
     ) -> Snapshot {
         let recoverer = asking.ask(Question::Recoverer, &[]).await.and_then(only);
         let reconciliation = settlement::read(asking, options, &mut state.breaks).await;
-        let guesses = asking.bound.schema.mapping.guesses();
+        let guesses = asking.bound.schema.mapping().guesses();
         Snapshot {
             recoverer: asking.answer(recoverer),
             reconciliation: asking.answer(reconciliation),

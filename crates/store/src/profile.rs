@@ -9,7 +9,6 @@ use super::mapping::{self, Relation, Schema};
 use super::own_rules::Replacement;
 use super::question::Question;
 use super::statement::Checked;
-use super::version::UPGRADE;
 use monitor::snapshot::Signal;
 use monitor::store_error::StoreError;
 use payments::application::Application;
@@ -18,6 +17,10 @@ use payments::rule::Rule;
 use payments::terms::{DirectWrites, Orders, PaymentRow, RecordWrite, StagingCharges};
 use payments::time::Seconds;
 use triage::case::OrderPaid;
+
+/// The ending of every message about an older schema.
+pub(crate) const UPGRADE: &str =
+    "Schema unstuck is from an older release. To upgrade it, run unstuck install --apply";
 
 /// What is said of everything that only schema `unstuck` can answer.
 pub(super) const NOT_INSTALLED: &str =

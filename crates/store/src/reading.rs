@@ -9,7 +9,7 @@ mod prefetch;
 mod request;
 mod script;
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 use std::time::Duration;
 
 use chrono::DateTime;
@@ -18,6 +18,7 @@ use sqlx::{Column as _, Connection as _, Executor as _, Row as _, Statement as _
 use tokio::time::Instant;
 
 use super::error::{does_not_fit, is_about_another_server, is_lost, meaning, sqlstate, with_grant};
+use super::mapping::database::Columns;
 use super::mapping::{Planning, built_in};
 use super::options::{APPLICATION, StoreOptions};
 use super::rows::{Field, Reader};
@@ -59,9 +60,6 @@ const TIME_LEFT: &str = "SELECT pg_catalog.set_config('statement_timeout', $1, t
 const LOCKER: &str = include_str!("locker.sql");
 
 const CANCEL: &str = "SELECT pg_catalog.pg_cancel_backend($1)";
-
-/// The columns of an answer, by name, each with PostgreSQL's word for its type.
-pub(super) type Columns = BTreeMap<String, String>;
 
 /// Whether the statements still fit the tables.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

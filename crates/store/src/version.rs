@@ -8,10 +8,6 @@ use monitor::store_error::StoreError;
 /// The version that this program installs. Each one before it has a migration in `queries/install/migrations`.
 pub const CURRENT: i32 = 3;
 
-/// The ending of every message about an older schema.
-pub(crate) const UPGRADE: &str =
-    "Schema unstuck is from an older release. To upgrade it, run unstuck install --apply";
-
 /// The catalogue is asked, because a login need not have any right in the schema. Versions 1 and 2 stored no number.
 const TRACES: &str = include_str!("version.sql");
 

@@ -9,7 +9,7 @@ use monitor::store_error::StoreError;
 use payments::answer::Answer;
 use payments::environment::EnvironmentKind;
 use payments::time::{self, Instant, Now, Seconds};
-use store::indexes::Index;
+use store::mapping::Index;
 use store::own_rules::Replacement;
 
 /// Reports that there is no usable database address.

@@ -15,7 +15,6 @@ use super::{Certainty, Discovery, ROWS, not_seen, roles, sample};
 use crate::mapping::Source;
 use crate::postgres::PgStore;
 use crate::reading::Given;
-use crate::statement::Checked;
 
 /// The newest rows that meet a condition. The columns are listed because the login may not be allowed to read all.
 const NEWEST: &str = "SELECT pg_catalog.to_jsonb(unstuck_row) AS document FROM (\
@@ -231,8 +230,7 @@ impl PgStore {
                 ("limit", &limit.to_string()),
             ],
         );
-        let last_parameter = format!("${}", given.len());
-        let statement = Checked::written("recent rows", sql, &last_parameter);
+        let statement = sample::statement("recent rows", sql, given.len());
         let read = self.at_desk(ROWS, "reading recent rows", async |reading| {
             reading.ask::<Value>(&statement, given).await
         });

@@ -1,6 +1,6 @@
 //! Samples rows: their status values, their age, and whether orders are paid several times.
 //!
-//! Every statement is built from names that the server quoted, passes the gate and has a timeout.
+//! Every statement is built from names that the server quoted, only reads and has a timeout.
 
 use chrono::TimeDelta;
 
@@ -78,7 +78,7 @@ pub(super) async fn look(
         ],
     );
     let words: Vec<Word> = reading
-        .ask(&Checked::written("status values", text, ""), &[])
+        .ask(&statement("status values", text, 0), &[])
         .await?;
     let newest = words.iter().filter_map(|word| word.newest).max();
     let ahead = newest.map_or(TimeDelta::zero(), |newest| {
@@ -121,10 +121,15 @@ pub(super) async fn orders(
         ],
     );
     Ok(reading
-        .ask(&Checked::written("paid orders", text, ""), &[])
+        .ask(&statement("paid orders", text, 0), &[])
         .await?
         .pop()
         .unwrap_or_default())
+}
+
+/// Makes a statement of a template that [`fill`] has completed.
+pub(super) fn statement(what: &str, sql: String, parameters: usize) -> Checked {
+    Checked::sampling(what, sql, parameters)
 }
 
 /// Replaces each `{name}` of a statement in one pass, so that braces in a column's name or a status word stay as they are.

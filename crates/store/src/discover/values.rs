@@ -6,7 +6,6 @@ use super::catalogue::Table;
 use super::evidence::choose;
 use super::{ROWS, not_seen, roles, sample};
 use crate::postgres::PgStore;
-use crate::statement::Checked;
 
 const VALUES: &str = "SELECT pg_catalog.to_jsonb(ARRAY[{values}]) AS document FROM (\
     SELECT {columns} FROM (SELECT {columns} FROM {from}{part}) AS t WHERE {condition}{order} LIMIT {limit}\
@@ -86,7 +85,7 @@ impl PgStore {
     }
 
     async fn read_documents(&self, sql: String) -> Vec<Value> {
-        let statement = Checked::written("recent values", sql, "");
+        let statement = sample::statement("recent values", sql, 0);
         let read = self.at_desk(ROWS, "reading recent rows", async |reading| {
             reading.ask::<Value>(&statement, &[]).await
         });

@@ -6,7 +6,7 @@ use std::sync::LazyLock;
 use super::catalog::{self, Catalog};
 use super::{Kind, Mapping, Schema, WriteSupport, file};
 use crate::library;
-use crate::reading::Reading;
+use crate::mapping::database::Database;
 use monitor::store_error::StoreError;
 
 /// The name of the built-in mapping in the configuration.
@@ -74,7 +74,7 @@ pub(super) enum Recognised {
 
 pub(super) async fn recognise(
     writes: WriteSupport,
-    reading: &mut Reading,
+    reading: &mut impl Database,
 ) -> Result<Recognised, StoreError> {
     let names = mapping().tables.values().map(|table| table.from.clone());
     let names = names.chain([RECORDS_TABLE.to_owned()]).collect();

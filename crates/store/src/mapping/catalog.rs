@@ -1,12 +1,12 @@
 //! Reads the catalogue entries of the tables that a mapping names.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 
 use serde::Deserialize;
 use serde_json::Value;
 
 use super::sql::quoted;
-use crate::reading::{Given, Reading, only};
+use crate::mapping::database::Database;
 use monitor::store_error::StoreError;
 
 const TABLES: &str = include_str!("catalog.sql");
@@ -73,21 +73,35 @@ impl CatalogTable {
 pub(super) async fn read(
     names: Vec<String>,
     writes: WriteSupport,
-    reading: &mut Reading,
+    reading: &mut impl Database,
 ) -> Result<Catalog, StoreError> {
-    let given = [Given::Texts(names)];
-    let tables: Value = only(reading.own(TABLES, &given).await?)?;
+    let given = [names];
+    let tables: Value = reading.fetch_document(TABLES, &given).await?;
     let mut catalog: Catalog =
         serde_json::from_value(tables).map_err(|error| StoreError::CannotAnswer {
             why: format!("the server's catalogue could not be read: {error}"),
         })?;
     if writes == WriteSupport::Distributed {
-        let replicated: Vec<String> = reading.own(REPLICATED, &given).await?;
+        let replicated: Vec<String> = reading.fetch_texts(REPLICATED, &given).await?;
         for (name, table) in &mut catalog {
             table.is_replicated = replicated.contains(name);
         }
     }
     Ok(catalog)
+}
+
+/// Returns the columns of those of these tables that the login's search path has.
+pub async fn columns_of(
+    tables: &[&str],
+    reading: &mut impl Database,
+) -> Result<BTreeMap<String, BTreeSet<String>>, StoreError> {
+    let names = tables.iter().map(|table| quoted(table)).collect();
+    let found = read(names, WriteSupport::OneServer, reading).await?;
+    let with_columns = found.into_values().map(|table| {
+        let columns = table.columns.into_iter().map(|column| column.name);
+        (table.name, columns.collect())
+    });
+    Ok(with_columns.collect())
 }
 
 /// The tables of a script of `CREATE TABLE` statements with one column a line, as they would be in schema `public`.

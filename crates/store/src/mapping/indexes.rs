@@ -5,8 +5,7 @@ use super::link::Link;
 use super::schema::source_sql;
 use super::sql::quoted;
 use super::{Relation, Schema, Source, UNFINISHED};
-use crate::indexes::Index;
-use crate::reading::{Given, Reading};
+use crate::mapping::database::Database;
 use crate::statement::Checked;
 use monitor::store_error::StoreError;
 
@@ -91,6 +90,14 @@ const SMALL: f64 = 200.0;
 const NAMED: &str = "SELECT c.relname::text AS name FROM pg_catalog.pg_class c \
     WHERE c.relkind IN ('i', 'I') AND c.relname = ANY ($1)";
 
+/// An index that the database lacks.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Index {
+    /// The statement that makes it.
+    pub definition: String,
+    pub why: String,
+}
+
 /// An index that the queries need.
 struct Need<'s> {
     relation: Relation,
@@ -100,9 +107,9 @@ struct Need<'s> {
     who: &'s str,
 }
 
-pub(crate) async fn missing_indexes(
+pub async fn missing_indexes(
     schema: &Schema,
-    reading: &mut Reading,
+    reading: &mut impl Database,
 ) -> Result<Vec<Index>, StoreError> {
     if let Some(script) = schema.shipped_indexes {
         if !schema.remote_tables().is_empty() {
@@ -113,10 +120,10 @@ pub(crate) async fn missing_indexes(
         missing.retain(|index| !(schema.is_distributed() && index.definition.contains(" UNIQUE ")));
         return Ok(missing);
     }
-    reading.own::<String>(ANY_INDEX, &[]).await?;
+    reading.fetch_texts(ANY_INDEX, &[]).await?;
     if schema.is_distributed() {
         for statement in ANY_INDEX_ON_WORKERS {
-            reading.own::<String>(statement, &[]).await?;
+            reading.fetch_texts(statement, &[]).await?;
         }
     }
     let mut missing = Vec::new();
@@ -172,7 +179,7 @@ fn needs(schema: &Schema) -> Vec<Need<'static>> {
 async fn missing_by_plan(
     schema: &Schema,
     need: &Need<'_>,
-    reading: &mut Reading,
+    reading: &mut impl Database,
 ) -> Result<Vec<Index>, StoreError> {
     let bound = schema.bound(need.relation);
     let from = schema.named_t(bound.table);
@@ -227,7 +234,10 @@ async fn missing_by_plan(
 }
 
 /// The indexes of a script that the database lacks. The script has a comment and a statement for each.
-async fn missing_by_name(script: &str, reading: &mut Reading) -> Result<Vec<Index>, StoreError> {
+async fn missing_by_name(
+    script: &str,
+    reading: &mut impl Database,
+) -> Result<Vec<Index>, StoreError> {
     let all = script
         .lines()
         .zip(script.lines().skip(1))
@@ -242,7 +252,9 @@ async fn missing_by_name(script: &str, reading: &mut Reading) -> Result<Vec<Inde
             Some((name.to_owned(), Index { definition, why }))
         });
     let (names, all): (Vec<String>, Vec<Index>) = all.unzip();
-    let found: Vec<String> = reading.own(NAMED, &[Given::Texts(names.clone())]).await?;
+    let found: Vec<String> = reading
+        .fetch_texts(NAMED, std::slice::from_ref(&names))
+        .await?;
     Ok(names
         .iter()
         .zip(all)

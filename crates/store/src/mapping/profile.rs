@@ -1,13 +1,12 @@
 //! Writes every query and rule for a schema.
 
 use std::collections::BTreeSet;
-use std::sync::Mutex;
+use std::sync::{Mutex, PoisonError};
 
 use super::finish::{self, Step};
 use super::template::Templates;
 use super::vet::tables_read_by;
 use super::{Relation, Schema, Source, Table};
-use crate::locked;
 use crate::profile::{Installed, Profile, Proof, WriteTerms};
 use monitor::snapshot::Signal;
 use payments::terms::{DirectWrites, Orders};
@@ -32,13 +31,14 @@ const REMEMBERED: usize = 4;
 /// The queries and rules for a schema. One that cannot be asked there has a sentence that says why.
 pub(crate) fn profile(schema: &Schema, installed: Installed) -> Profile {
     static WRITTEN: Mutex<Vec<(Schema, Installed, Profile)>> = Mutex::new(Vec::new());
+    let lock = || WRITTEN.lock().unwrap_or_else(PoisonError::into_inner);
     let is_same =
         |(known, level, _): &&(Schema, Installed, Profile)| *level == installed && known == schema;
-    if let Some((_, _, profile)) = locked(&WRITTEN).iter().find(is_same) {
+    if let Some((_, _, profile)) = lock().iter().find(is_same) {
         return profile.clone();
     }
     let profile = write(schema, installed);
-    let mut written = locked(&WRITTEN);
+    let mut written = lock();
     written.insert(0, (schema.clone(), installed, profile.clone()));
     written.truncate(REMEMBERED);
     profile

@@ -7,7 +7,7 @@ use super::finish::{self, Finish, Step};
 use super::sql::quoted;
 use super::vet::{tables_read_by, vetted, with_tables_replaced};
 use super::{Kind, Mapping, Placed, Relation, Source, Table, WriteSupport, built_in};
-use crate::reading::Reading;
+use crate::mapping::database::Database;
 use crate::statement::Checked;
 use monitor::store_error::StoreError;
 
@@ -43,7 +43,7 @@ pub struct Schema {
 pub(crate) async fn resolve(
     mapping: Option<&Mapping>,
     writes: WriteSupport,
-    reading: &mut Reading,
+    reading: &mut impl Database,
 ) -> Result<Schema, StoreError> {
     let mapping = match mapping {
         Some(mapping) => mapping,
@@ -123,6 +123,11 @@ impl Schema {
             writes,
             shipped_indexes: None,
         }
+    }
+
+    /// The mapping, whose SQL has passed the gate.
+    pub fn mapping(&self) -> &Mapping {
+        &self.mapping
     }
 
     pub(super) fn table(&self, relation: Relation) -> Option<&Table> {
@@ -211,7 +216,7 @@ impl Schema {
         &mut self,
         relation: Relation,
         table: &Table,
-        reading: &mut Reading,
+        reading: &mut impl Database,
     ) -> Result<(), StoreError> {
         let wrong = |schema: &Self, line, what: String| {
             schema.wrong(
@@ -302,7 +307,7 @@ impl Schema {
         table: &Table,
         line: usize,
         expressions: &[&str],
-        reading: &mut Reading,
+        reading: &mut impl Database,
     ) -> Result<Vec<String>, StoreError> {
         let named = expressions
             .iter()

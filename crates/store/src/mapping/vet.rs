@@ -7,7 +7,7 @@ use sqlparser::tokenizer::{Token, Tokenizer};
 
 use super::{Mapping, SAME_ROW, Source, Table};
 use crate::gate::{self, Call, Form, Place};
-use crate::reading::{Given, Reading};
+use crate::mapping::database::Database;
 use monitor::store_error::StoreError;
 
 /// The first of the functions `$2`, in the schemas `$1` or on the search path, that the server calls volatile.
@@ -24,7 +24,7 @@ const VOLATILE: &str = "SELECT c.nth - 1 AS nth \
 /// One is refused: with the line of the configuration, the place in the text, and what to write instead.
 pub(super) async fn vetted(
     mapping: &Mapping,
-    reading: &mut Reading,
+    reading: &mut impl Database,
 ) -> Result<Mapping, StoreError> {
     let mut vetted = mapping.clone();
     let mut calls: Vec<(Call, String)> = Vec::new();
@@ -73,18 +73,22 @@ pub(super) async fn vetted(
     Ok(vetted)
 }
 
-async fn no_volatile(calls: &[(Call, String)], reading: &mut Reading) -> Result<(), StoreError> {
+async fn no_volatile(
+    calls: &[(Call, String)],
+    reading: &mut impl Database,
+) -> Result<(), StoreError> {
     if calls.is_empty() {
         return Ok(());
     }
-    let schemas = Given::Texts(
-        calls
-            .iter()
-            .map(|(call, _)| call.schema.clone().unwrap_or_default())
-            .collect(),
-    );
-    let names = Given::Texts(calls.iter().map(|(call, _)| call.name.clone()).collect());
-    let nth: Option<usize> = reading.own(VOLATILE, &[schemas, names]).await?.pop();
+    let schemas = calls
+        .iter()
+        .map(|(call, _)| call.schema.clone().unwrap_or_default())
+        .collect();
+    let names = calls.iter().map(|(call, _)| call.name.clone()).collect();
+    let nth: Option<usize> = reading
+        .fetch_positions(VOLATILE, &[schemas, names])
+        .await?
+        .pop();
     let Some((call, place)) = nth.and_then(|nth| calls.get(nth)) else {
         return Ok(());
     };

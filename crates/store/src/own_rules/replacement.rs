@@ -6,12 +6,10 @@
 use super::{OwnRule, RuleMistake, parse_query, statement};
 use crate::gate::{self, Form};
 use crate::library;
-use crate::postgres::PgStore;
+use crate::mapping::database::{Columns, Database};
 use crate::profile::{self, Profile, RuleFile};
 use crate::question::Question;
-use crate::reading::{Columns, Reading};
 use crate::statement::Checked;
-use monitor::store_error::StoreError;
 use payments::rule::Rule;
 
 /// A file below the folder of `--queries`.
@@ -44,20 +42,13 @@ impl Replacement {
     }
 }
 
-impl PgStore {
-    /// Connects, and returns what became of each file of `--queries`.
-    pub async fn replacements(&self) -> Result<Vec<Replacement>, StoreError> {
-        Ok(self.bound().await?.profile.replacements.clone())
-    }
-}
-
 impl Profile {
     pub(crate) fn replacement_warnings(&self) -> impl Iterator<Item = String> {
         self.replacements.iter().filter_map(Replacement::warning)
     }
 }
 
-pub(super) async fn apply(files: &[QueryFile], profile: &mut Profile, reading: &mut Reading) {
+pub(super) async fn apply(files: &[QueryFile], profile: &mut Profile, reading: &mut impl Database) {
     for file in files {
         let result = replace(file, profile, reading).await;
         let file = file.shown.clone();
@@ -71,7 +62,7 @@ pub(super) async fn apply(files: &[QueryFile], profile: &mut Profile, reading: &
 async fn replace(
     file: &QueryFile,
     profile: &mut Profile,
-    reading: &mut Reading,
+    reading: &mut impl Database,
 ) -> Result<(), String> {
     let text = file.text.as_ref().map_err(Clone::clone)?;
     let text = text.strip_prefix('\u{feff}').unwrap_or(text);
@@ -143,7 +134,7 @@ fn parse_rule(
 async fn replace_rule(
     own: OwnRule,
     profile: &mut Profile,
-    reading: &mut Reading,
+    reading: &mut impl Database,
 ) -> Result<(), String> {
     let checked = statement::prepare(&own, reading)
         .await
@@ -172,7 +163,7 @@ async fn check_query(
     file: &str,
     text: &str,
     built_in: &Checked,
-    reading: &mut Reading,
+    reading: &mut impl Database,
 ) -> Result<Checked, String> {
     let passed = gate::read(Form::Query, text)
         .map_err(|refused| format!("line {}: {}", refused.at.line, refused.why))?;

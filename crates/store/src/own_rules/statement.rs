@@ -2,7 +2,7 @@
 
 use super::{OwnRule, line_of};
 use crate::gate::Call;
-use crate::reading::{Columns, Given, Reading};
+use crate::mapping::database::{Columns, Database};
 use crate::statement::Checked;
 use monitor::store_error::StoreError;
 use payments::rule::MOST_BREACHES;
@@ -31,7 +31,10 @@ const INTEGERS: &[&str] = &["int2", "int4", "int8"];
 ///
 /// # Errors
 /// The query calls a volatile function, does not fit the tables, or returns a column that cannot be shown.
-pub(super) async fn prepare(own: &OwnRule, reading: &mut Reading) -> Result<Checked, StoreError> {
+pub(super) async fn prepare(
+    own: &OwnRule,
+    reading: &mut impl Database,
+) -> Result<Checked, StoreError> {
     if let Some(call) = first_volatile(&own.query.calls, reading).await? {
         let message = format!(
             "{}() is volatile, so it may change data. Use a stable or immutable function, \
@@ -53,7 +56,7 @@ pub(super) async fn prepare(own: &OwnRule, reading: &mut Reading) -> Result<Chec
 
 pub(super) async fn first_volatile<'c>(
     calls: &'c [Call],
-    reading: &mut Reading,
+    reading: &mut impl Database,
 ) -> Result<Option<&'c Call>, StoreError> {
     if calls.is_empty() {
         return Ok(None);
@@ -62,8 +65,8 @@ pub(super) async fn first_volatile<'c>(
         .iter()
         .map(|call| (call.schema.clone().unwrap_or_default(), call.name.clone()))
         .unzip();
-    let given = [Given::Texts(schemas), Given::Texts(names)];
-    let position: Option<usize> = reading.own(FIRST_VOLATILE, &given).await?.pop();
+    let given = [schemas, names];
+    let position: Option<usize> = reading.fetch_positions(FIRST_VOLATILE, &given).await?.pop();
     Ok(position.and_then(|position| calls.get(position)))
 }
 

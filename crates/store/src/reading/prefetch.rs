@@ -40,7 +40,7 @@ impl Reading {
         if !self.keeps_statements() {
             return;
         }
-        let is_batchable = |request: &Request| request.checked.is_batchable;
+        let is_batchable = |request: &Request| request.checked.is_batchable();
         let then = if requests.iter().all(is_batchable) {
             then
         } else {

@@ -85,7 +85,7 @@ impl Request {
 
     /// Requests the rows of a literal statement about the server itself.
     pub(crate) fn own(sql: &'static str, given: &[Given]) -> Self {
-        let checked = Checked::written("the catalogue", sql.to_owned(), sql);
+        let checked = Checked::literal("the catalogue", sql);
         Self::rows(&checked, given)
     }
 

@@ -7,7 +7,8 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::request::{Given, Request, Wanted};
-use crate::batch::{Batch, batchable};
+use crate::batch::Batch;
+use crate::statement::batchable;
 
 /// Runs before and after each request. It returns the microseconds since the message arrived, and
 /// limits the next statement to `$1` ms or to what is left of `$2` ms.
@@ -139,7 +140,7 @@ impl<'p> Script<'p> {
         let types = request.given.iter().map(|one| one.type_name().to_owned());
         let signature = Signature {
             types: list(types),
-            sql: Arc::clone(&request.checked.sql),
+            sql: request.checked.shared_sql(),
         };
         let mut lasting = self.prepared.kept.iter().chain(&self.added);
         let known = lasting.find(|(known, _)| *known == signature);

@@ -1,0 +1,70 @@
+//! Gives a mapping the connection on which it reads the catalogue and checks its queries.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde_json::Value;
+
+use crate::mapping::database::{Columns, Database};
+use crate::own_rules::Replacement;
+use crate::postgres::PgStore;
+use crate::reading::{Given, Reading, only};
+use crate::statement::Checked;
+use monitor::store_error::StoreError;
+
+impl PgStore {
+    /// Returns the columns of those of these tables that the login's search path has. No mapping is needed.
+    pub async fn columns_of(
+        &self,
+        tables: &[&str],
+    ) -> Result<BTreeMap<String, BTreeSet<String>>, StoreError> {
+        self.at_desk(
+            self.options.read_within,
+            "reading the catalogue",
+            async |reading| crate::mapping::columns_of(tables, reading).await,
+        )
+        .await
+    }
+
+    /// Connects, and returns what became of each file of `--queries`.
+    pub async fn replacements(&self) -> Result<Vec<Replacement>, StoreError> {
+        Ok(self.bound().await?.profile.replacements.clone())
+    }
+}
+
+impl Database for Reading {
+    async fn fetch_texts(
+        &mut self,
+        sql: &'static str,
+        arrays: &[Vec<String>],
+    ) -> Result<Vec<String>, StoreError> {
+        self.own(sql, &parameters(arrays)).await
+    }
+
+    async fn fetch_positions(
+        &mut self,
+        sql: &'static str,
+        arrays: &[Vec<String>],
+    ) -> Result<Vec<usize>, StoreError> {
+        self.own(sql, &parameters(arrays)).await
+    }
+
+    async fn fetch_document(
+        &mut self,
+        sql: &'static str,
+        arrays: &[Vec<String>],
+    ) -> Result<Value, StoreError> {
+        only(self.own(sql, &parameters(arrays)).await?)
+    }
+
+    async fn describe(&mut self, checked: &Checked) -> Result<Columns, StoreError> {
+        Reading::describe(self, checked).await
+    }
+
+    async fn plan(&mut self, checked: &Checked) -> Result<Vec<String>, StoreError> {
+        Reading::plan(self, checked).await
+    }
+}
+
+fn parameters(arrays: &[Vec<String>]) -> Vec<Given> {
+    arrays.iter().cloned().map(Given::Texts).collect()
+}

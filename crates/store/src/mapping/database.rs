@@ -1,0 +1,47 @@
+//! What a mapping needs from a connection to be checked. The store implements it.
+
+use std::collections::BTreeMap;
+
+use monitor::store_error::StoreError;
+use serde_json::Value;
+
+use crate::statement::Checked;
+
+/// The columns of a result, by name, each with the name of its PostgreSQL type.
+pub type Columns = BTreeMap<String, String>;
+
+/// A read-only transaction. Where a method takes `arrays`, each is one `text[]` parameter.
+pub trait Database {
+    /// Runs a statement that returns one column of text.
+    fn fetch_texts(
+        &mut self,
+        sql: &'static str,
+        arrays: &[Vec<String>],
+    ) -> impl Future<Output = Result<Vec<String>, StoreError>> + Send;
+
+    /// Runs a statement that returns one column of positions.
+    fn fetch_positions(
+        &mut self,
+        sql: &'static str,
+        arrays: &[Vec<String>],
+    ) -> impl Future<Output = Result<Vec<usize>, StoreError>> + Send;
+
+    /// Runs a statement that always returns one JSON document.
+    fn fetch_document(
+        &mut self,
+        sql: &'static str,
+        arrays: &[Vec<String>],
+    ) -> impl Future<Output = Result<Value, StoreError>> + Send;
+
+    /// Prepares a query without running it, and returns its columns.
+    fn describe(
+        &mut self,
+        checked: &Checked,
+    ) -> impl Future<Output = Result<Columns, StoreError>> + Send;
+
+    /// Plans a query without running it, and returns the lines of the plan.
+    fn plan(
+        &mut self,
+        checked: &Checked,
+    ) -> impl Future<Output = Result<Vec<String>, StoreError>> + Send;
+}
