@@ -5,10 +5,10 @@ mod shops;
 
 use demo::cluster::LabDatabase;
 use demo::sql;
+use mapping::Source;
 use sqlx::postgres::PgConnectOptions;
 use sqlx::{ConnectOptions as _, PgConnection};
 use store::discover::{Certainty, Discovery, Proposal, Relation};
-use store::mapping::Source;
 use store::options::StoreOptions;
 use store::postgres::PgStore;
 

@@ -182,7 +182,7 @@ fn the_gate_lets_good_files_through() {
             "let why = \"Deleting is not possible here\";\nlet x = self.tokio;\n#[cfg(test)]\nmod tests { use std::fs; }\n",
         ),
         (
-            "crates/store/src/gate.rs",
+            "crates/mapping/src/gate.rs",
             "const NO: &[&str] = &[\"DELETE\"];",
         ),
     ];

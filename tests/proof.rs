@@ -10,12 +10,12 @@ use demo::provider::{Answer, ChargeScript};
 use demo::sql;
 use guard::action::Request;
 use guard::log::RefusedEvent;
+use mapping::question::Question;
 use pgconnect::Pooling;
 use sqlx::{AssertSqlSafe, ConnectOptions, Row};
 use store::background::Background;
 use store::options::APPLICATION;
 use store::postgres::PgStore;
-use store::question::Question;
 use triage::search_term::{SearchTerm, SearchTerms};
 
 use crate::support::cluster::shared;

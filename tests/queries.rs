@@ -4,6 +4,8 @@
 use std::collections::BTreeMap;
 use std::fs;
 
+use mapping::profile::{Installed, Profile, RuleFile};
+use mapping::question::Question;
 use sqlx::{
     AssertSqlSafe, Column as _, Executor as _, Row as _, SqlSafeStr as _, Statement as _,
     TypeInfo as _,
@@ -11,8 +13,6 @@ use sqlx::{
 use store::install;
 use store::options::StoreOptions;
 use store::postgres::PgStore;
-use store::profile::{Installed, Profile, RuleFile};
-use store::question::Question;
 
 use crate::support::store::{Ground, Tables, demo, policy};
 
@@ -49,7 +49,7 @@ async fn installing_again_changes_nothing() {
         .number("SELECT count(*) FROM unstuck.action_log")
         .await;
     let owner = StoreOptions::new(ground.database.admin_options());
-    let script = install::script_of(&store::mapping::built_in::schema());
+    let script = install::script_of(&mapping::built_in::schema());
     install::apply(&owner, &script, &demo()).await.unwrap();
     assert_eq!(
         ground
@@ -188,7 +188,7 @@ async fn every_question_answers_with_the_same_columns_whatever_is_installed() {
         Installed::LogOnly,
         Installed::No,
     ] {
-        let reference = Profile::of(&store::mapping::built_in::schema(), installed);
+        let reference = Profile::of(&mapping::built_in::schema(), installed);
         for question in Question::all() {
             let Ok(checked) = reference.question(question) else {
                 continue;
@@ -217,7 +217,7 @@ async fn every_question_answers_with_the_same_columns_whatever_is_installed() {
 }
 
 fn reference_rules() -> Vec<RuleFile> {
-    Profile::of(&store::mapping::built_in::schema(), Installed::No).rules
+    Profile::of(&mapping::built_in::schema(), Installed::No).rules
 }
 
 /// How many breaches every rule finds among all rows.
@@ -344,7 +344,7 @@ async fn the_signals_are_those_that_one_lookup_per_record_finds() {
                FROM generate_series(1, 400) n CROSS JOIN LATERAL generate_series(1, n % 4) m",
         )
         .await;
-    let reference = Profile::of(&store::mapping::built_in::schema(), Installed::Current);
+    let reference = Profile::of(&mapping::built_in::schema(), Installed::Current);
     let fast = reference
         .question(Question::Pulse)
         .unwrap()

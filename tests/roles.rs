@@ -76,7 +76,7 @@ async fn an_operator_may_call_what_the_console_calls_and_a_reader_nothing() {
         }
     }
     assert!(inner >= 25, "{inner}");
-    let listed = store::calls::CALLS
+    let listed = mapping::calls::CALLS
         .iter()
         .map(ToString::to_string)
         .collect();

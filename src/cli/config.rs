@@ -18,6 +18,8 @@ use std::path::{Path, PathBuf};
 use console::ui::theme::Theme;
 use console::world::team::Team;
 use declared::{Alias, Mistake, Reading, Section};
+use mapping::Mapping;
+use mapping::own_rules::RuleSettings;
 use monitor::alarm::Normals;
 use monitor::snapshot::Signal;
 use payments::environment::Environment;
@@ -26,8 +28,6 @@ use payments::policy::Policy;
 use payments::time::Seconds;
 use pgconnect::PasswordCommand;
 use provider::Adapter;
-use store::mapping::Mapping;
-use store::own_rules::RuleSettings;
 
 use engine::responses::ResponsesConfig;
 
@@ -252,9 +252,9 @@ fn whole(
         .unwrap_or_default();
     let known: Vec<&str> = providers.iter().map(|known| known.name.as_str()).collect();
     let file_name = file.file_name().unwrap_or_default().to_string_lossy();
-    let schemas = top.section("schemas").map_or_else(Vec::new, |section| {
-        store::mapping::file::read(&file_name, section)
-    });
+    let schemas = top
+        .section("schemas")
+        .map_or_else(Vec::new, |section| mapping::file::read(&file_name, section));
     let described: Vec<&str> = schemas.iter().map(|schema| schema.name.as_str()).collect();
     let environments = top
         .section("environments")

@@ -11,8 +11,8 @@ use super::out::{ExitCode, Out};
 use super::settings::{OPERATOR, Settings, connect};
 use console::world::Acting;
 use engine::clock;
+use mapping::own_rules::Replacement;
 use pgconnect::Variable;
-use store::own_rules::Replacement;
 use store::postgres::PgStore;
 
 /// The result of one check.

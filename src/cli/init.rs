@@ -20,13 +20,13 @@ use super::config::{self, ConfigInputs};
 use super::out::{CommandResult, ExitCode, Failure, Out};
 use super::settings::{Settings, connect};
 use ask::Answers;
+use mapping::Source;
 use monitor::snapshot::Signal;
 use payments::environment::Environment;
 use payments::time::{age, words};
 use pgconnect::Variable;
 use provider::Adapter;
 use store::discover::{Certainty, Discovery, Learned, STRIPE};
-use store::mapping::Source;
 use store::postgres::PgStore;
 
 /// The first line of a new configuration file.

@@ -10,11 +10,11 @@ use super::args::{Common, InstallArgs};
 use super::config::{self, ConfigInputs};
 use super::out::{CommandResult, ExitCode, Failure, Out};
 use super::settings::Settings;
+use mapping::{Mapping, built_in};
 use monitor::store_error::StoreError;
 use payments::environment::{Environment, EnvironmentKind};
 use pgconnect::{Address, AddressError, Variable};
 use store::install::{self, Script};
-use store::mapping::{Mapping, built_in};
 use store::options::StoreOptions;
 
 /// The variable that holds the database address with the owner's credentials.

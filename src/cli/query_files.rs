@@ -6,7 +6,7 @@ use std::path::Path;
 use super::config::text_of;
 use super::out::{Failure, Out};
 use super::settings::{Settings, connect};
-use store::own_rules::{QueryFile, Replacement};
+use mapping::own_rules::{QueryFile, Replacement};
 
 /// The most files that the folder may have.
 const MOST_FILES: usize = 500;

@@ -19,6 +19,8 @@ use console::ui::{Look, Theme};
 use console::world::Acting;
 use console::world::team::Team;
 use engine::responses::ResponsesConfig;
+use mapping::own_rules::RuleSettings;
+use mapping::{Mapping, built_in};
 use monitor::alarm::Normals;
 use payments::environment::{Environment, EnvironmentKind};
 use payments::ids::Operator;
@@ -28,8 +30,6 @@ use payments::text::glyphs::Charset;
 use payments::time::Seconds;
 use pgconnect::{Address, AddressError, Variable};
 use provider::Adapter;
-use store::mapping::{Mapping, built_in};
-use store::own_rules::RuleSettings;
 
 /// The default variable for the database address.
 pub const DATABASE_URL: &str = "UNSTUCK_DATABASE_URL";

@@ -9,15 +9,16 @@ use demo::cluster::Cluster;
 use demo::sql;
 use guard::action::Request;
 use guard::log::Outcome;
+use mapping::Mapping;
+use mapping::library;
 use monitor::snapshot::Signal;
 use payments::ids::RecordId;
 use sqlx::postgres::PgConnectOptions;
 use sqlx::{AssertSqlSafe, ConnectOptions as _, PgConnection};
 use store::background::Background;
-use store::mapping::Mapping;
+use store::install;
 use store::options::StoreOptions;
 use store::postgres::PgStore;
-use store::{install, library};
 use triage::search_term::SearchTerm;
 
 use crate::support::acting::{act, arm, described, found_paid};

@@ -3,11 +3,11 @@
 use std::sync::Arc;
 
 use demo::sql;
+use mapping::profile::{Installed, Profile};
+use mapping::question::Question;
 use sqlx::{AssertSqlSafe, PgConnection};
 use store::options::StoreOptions;
 use store::postgres::PgStore;
-use store::profile::{Installed, Profile};
-use store::question::Question;
 
 use super::schemas::{Described, shapes};
 use crate::support::acting::described;
@@ -91,7 +91,7 @@ async fn the_plans_that_are_kept_for_the_reference_tables_use_their_indexes() {
     ground
         .run("ANALYZE; SET plan_cache_mode = force_generic_plan")
         .await;
-    let profile = Profile::of(&store::mapping::built_in::schema(), Installed::No);
+    let profile = Profile::of(&mapping::built_in::schema(), Installed::No);
     let questions = [
         (
             Question::Pulse,

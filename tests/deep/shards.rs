@@ -9,6 +9,9 @@ use guard::action::Request;
 use guard::log::Outcome;
 use guard::plan_line::PlanLine;
 use guard::server::DisabledReason;
+use mapping::profile::{Installed, Profile};
+use mapping::question::Question;
+use mapping::statement::Checked;
 use monitor::snapshot::Signal;
 use payments::ids::RecordId;
 use payments::rule::RuleState;
@@ -21,9 +24,6 @@ use store::background::Background;
 use store::install;
 use store::options::StoreOptions;
 use store::postgres::PgStore;
-use store::profile::{Installed, Profile};
-use store::question::Question;
-use store::statement::Checked;
 use triage::search_term::SearchTerm;
 
 use crate::support::acting::{act, arm, described, found_paid};
@@ -165,7 +165,7 @@ async fn every_question_and_rule_gives_the_rows_that_it_gives_on_one_server() {
         .await;
     let _shards = spread(&mut ground).await;
     // A foreign table has no xmin, so the statements are compared without it.
-    let profile = Profile::of(&store::mapping::built_in::schema(), Installed::Current);
+    let profile = Profile::of(&mapping::built_in::schema(), Installed::Current);
     let questions = Question::all().map(|question| profile.question(question).unwrap());
     // One transaction has one now().
     ground.run("BEGIN; SET LOCAL jit = off").await;

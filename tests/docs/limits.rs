@@ -141,7 +141,7 @@ const GROUPS: &[(&str, &[Limit])] = &[
             (
                 "Tokens in one SQL text of a mapping or of your own rule.",
                 Count,
-                "crates/store/src/gate.rs",
+                "crates/mapping/src/gate.rs",
                 "MOST_WORDS",
             ),
         ],
@@ -194,13 +194,13 @@ const GROUPS: &[(&str, &[Limit])] = &[
             (
                 "The longest `command_timeout`.",
                 Time,
-                "crates/store/src/mapping/file/application.rs",
+                "crates/mapping/src/file/application.rs",
                 "LONGEST_TIMEOUT",
             ),
             (
                 "The lease that is assumed for `locked_at` without `lease`.",
                 Time,
-                "crates/store/src/mapping/relation.rs",
+                "crates/mapping/src/relation.rs",
                 "ASSUMED_LEASE_SECONDS",
             ),
         ],

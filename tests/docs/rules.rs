@@ -77,7 +77,7 @@ fn the_page_of_built_in_rules_is_current() {
     let queries = files(&root(), "queries/rules", "sql");
     let (ids, sections): (Vec<_>, Vec<_>) =
         queries.iter().map(|path| describe(&page(path))).unzip();
-    assert_eq!(ids, store::own_rules::built_in_ids());
+    assert_eq!(ids, mapping::own_rules::built_in_ids());
     generated(name, "database", &sections.join("\n"));
 
     let summary = Summary::without_comparison(ProviderName::new("any"), Status::NotStarted);

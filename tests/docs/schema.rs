@@ -7,8 +7,8 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use declared::{Mistake, VALID_KEYS};
+use mapping::Kind;
 use regex::Regex;
-use store::mapping::Kind;
 use unstuck::cli::config::schema::{Document, Fallback, Key, Shape};
 use unstuck::cli::config::{ConfigError, read};
 

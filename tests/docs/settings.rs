@@ -2,7 +2,7 @@
 
 use std::fmt::Write as _;
 
-use store::mapping::Kind;
+use mapping::Kind;
 use unstuck::cli::config::schema::{Document, Fallback, Key, Shape};
 
 use super::pages::{generated, generated_file, page, table};

@@ -83,8 +83,8 @@ pub fn colours(source: &Source) -> Vec<Broken> {
 /// A statement of removal stands nowhere. The bare words stand where a person reads them (a right
 /// that the role does not have); the console reaches no database, so no word of theirs can become SQL.
 pub fn no_delete(source: &Source) -> Vec<Broken> {
-    let refusal_list = source.path == "crates/store/src/gate.rs"
-        || source.path.starts_with("crates/store/src/gate/");
+    let refusal_list = source.path == "crates/mapping/src/gate.rs"
+        || source.path.starts_with("crates/mapping/src/gate/");
     if source.room() == "demo" || refusal_list {
         return Vec::new();
     }
@@ -96,7 +96,7 @@ pub fn no_delete(source: &Source) -> Vec<Broken> {
             "no statement of removal stands anywhere but in crates/demo/src",
         )
     } else {
-        let rule = "DELETE and TRUNCATE stand only in crates/demo/src, in the refusal lists of crates/store/src/gate, and as words to read in the console";
+        let rule = "DELETE and TRUNCATE stand only in crates/demo/src, in the refusal lists of crates/mapping/src/gate, and as words to read in the console";
         (pattern(&format!("{statements}|{words}")), rule)
     };
     let mut broken = report(source, &looked_for, rule);
@@ -123,6 +123,7 @@ pub fn provider_only_reads(source: &Source) -> Vec<Broken> {
         "engine",
         "settlement",
         "pgconnect",
+        "mapping",
         "unstuck",
     ];
     let mut broken = only_in(source, &rooms, &verbs, rule);

@@ -9,13 +9,13 @@ use guard::log::Outcome;
 use guard::plan::draw;
 use guard::plan_line::ReadBack;
 use guard::record_facts::RecordFacts;
+use mapping::Mapping;
 use payments::ids::{EvidenceId, Operator, ProviderName, RecordId};
 use payments::query::Query;
 use payments::time::Now;
 use serde_json::{Value, json};
 use sqlx::{Connection, Executor, PgConnection};
 use store::install;
-use store::mapping::Mapping;
 use store::options::StoreOptions;
 use store::postgres::PgStore;
 

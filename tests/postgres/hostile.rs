@@ -327,7 +327,7 @@ async fn a_schema_that_somebody_else_made_is_not_built_upon() {
         .execute("CREATE SCHEMA unstuck; CREATE FUNCTION unstuck.number(p varchar) RETURNS bigint LANGUAGE sql AS 'SELECT 1::bigint'")
         .await
         .unwrap();
-    let script = install::script_of(&store::mapping::built_in::schema());
+    let script = install::script_of(&mapping::built_in::schema());
     let owner = StoreOptions::new(ground.database.admin_options());
     let refused = async |part: &str| match install::apply(&owner, &script, &demo()).await {
         Err(StoreError::CannotAnswer { why }) => {
@@ -360,7 +360,7 @@ async fn installed_again_nothing_is_lost_and_the_chain_goes_on() {
     let everything =
         "SELECT string_agg(encode(hash, 'hex'), ' ' ORDER BY id) FROM unstuck.action_log";
     let before = ground.text(everything).await;
-    let script = install::script_of(&store::mapping::built_in::schema());
+    let script = install::script_of(&mapping::built_in::schema());
     let owner = StoreOptions::new(ground.database.admin_options());
     install::apply(&owner, &script, &demo()).await.unwrap();
     assert_eq!(ground.text(everything).await, before);

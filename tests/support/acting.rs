@@ -8,11 +8,11 @@ use guard::log::Outcome;
 use guard::plan::{Armed, Words, draw};
 use guard::plan_line::PlanLine;
 use guard::record_facts::RecordFacts;
+use mapping::Mapping;
 use payments::evidence::{Absence, Class, Evidence, LookupOutcome, Mode, Observed, ObservedMoney};
 use payments::ids::{Operator, ProviderName, ProviderRef, RecordId};
 use payments::policy::Context;
 use payments::time::Now;
-use store::mapping::Mapping;
 use store::postgres::PgStore;
 use unstuck::cli::config;
 

@@ -2,12 +2,12 @@
 
 use demo::cluster::{Cluster, LabDatabase, ServerSource};
 use demo::sql;
+use mapping::library;
 use payments::environment::{Environment, EnvironmentKind};
 use payments::policy::{Policy, RulePolicy};
 use payments::time::Seconds;
 use sqlx::{ConnectOptions as _, Connection, PgConnection};
 use store::install;
-use store::library;
 use store::options::StoreOptions;
 use store::postgres::PgStore;
 use tokio::sync::OnceCell;
@@ -55,7 +55,7 @@ impl Tables {
 
 /// Installs schema `unstuck` beside the reference tables.
 pub async fn install_unstuck(database: &LabDatabase) {
-    let script = install::script_of(&store::mapping::built_in::schema());
+    let script = install::script_of(&mapping::built_in::schema());
     let owner = StoreOptions::new(database.admin_options());
     install::apply(&owner, &script, &demo())
         .await

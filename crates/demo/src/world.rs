@@ -343,7 +343,7 @@ fn service_options(options: &WorldOptions) -> ServiceOptions {
 async fn install(database: &LabDatabase) -> Result<(), LabError> {
     let mut connection = database.admin_options().connect().await?;
     database.verify(&mut connection).await?;
-    let script = store::install::script_of(&store::mapping::built_in::schema());
+    let script = store::install::script_of(&mapping::built_in::schema());
     sql::run(&mut connection, script.text()).await?;
     sqlx::query("SELECT unstuck.set_environment($1, $2)")
         .bind(ENVIRONMENT)

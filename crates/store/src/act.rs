@@ -13,7 +13,6 @@ use serde::Serialize;
 use serde_json::{Value, json};
 
 use super::postgres::PgStore;
-use super::question::Question;
 use super::reading::{self, Given};
 use call::{Answered, Failed, Word, call};
 use guard::acknowledgement::Acknowledgement;
@@ -21,6 +20,7 @@ use guard::action::Change;
 use guard::approval::ApprovalAction;
 use guard::log::{LogEntry, Outcome, RefusedEvent};
 use guard::plan::{Armed, Command, PendingCommand};
+use mapping::question::Question;
 use monitor::store_error::StoreError;
 use payments::application::CommandEnd;
 use payments::evidence::{Absence, Evidence, LookupOutcome};

@@ -1,10 +1,10 @@
 //! Reads more requests for approval than a poll does, for the command line.
 
 use super::postgres::PgStore;
-use super::question::Question;
 use super::reading::Given;
 use guard::approval::ApprovalRequest;
 use guard::saved_plan::{MOST_STEPS, PlanId};
+use mapping::question::Question;
 use monitor::store_error::StoreError;
 
 /// The number of requests for approval that are read, newest first.

@@ -2,11 +2,11 @@
 
 use serde::Serialize;
 
-use super::mapping::Relation;
 use super::postgres::PgStore;
-use super::question::Question;
 use super::reading::Given;
 use super::rows::rows;
+use mapping::Relation;
+use mapping::question::Question;
 use monitor::store_error::StoreError;
 use payments::calibration::probe::{self, PaidRow};
 use payments::environment::Environment;

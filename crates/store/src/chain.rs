@@ -2,9 +2,9 @@
 //! so pages read at different times are consistent.
 
 use super::postgres::PgStore;
-use super::question::Question;
 use super::reading::Given;
 use guard::chain::ChainRow;
+use mapping::question::Question;
 use monitor::store_error::StoreError;
 use payments::ids::LogId;
 use payments::time::Instant;

@@ -1,7 +1,7 @@
 //! Interprets the errors of Citus. Queries that it refuses to plan are turned off.
 
-use super::profile::{Installed, Profile};
-use super::question::Question;
+use mapping::profile::{Installed, Profile};
+use mapping::question::Question;
 use monitor::store_error::StoreError;
 
 pub(super) const CANNOT_RUN: &str = "Citus cannot run this query";

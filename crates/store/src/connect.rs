@@ -9,18 +9,19 @@ mod rights;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use super::mapping::install::Generated;
-use super::mapping::{self, Schema, WriteSupport};
 use super::options::StoreOptions;
-use super::profile::{Installed, NOT_INSTALLED, Profile, UPGRADE};
-use super::question::Question;
 use super::reading::{self, Ahead, Given, Reading, Then, only};
 use super::rows::{Field, rows};
-use super::statement::Checked;
 use super::version::{self, SchemaVersion};
-use super::{calls, citus, operator_role};
+use super::{citus, operator_role};
 use guard::action::Request;
 use guard::server::{DisabledQuery, DisabledReason, ServerFacts};
+use mapping::calls;
+use mapping::install::Generated;
+use mapping::profile::{Installed, NOT_INSTALLED, Profile, UPGRADE};
+use mapping::question::Question;
+use mapping::statement::Checked;
+use mapping::{Schema, WriteSupport};
 use monitor::store_error::StoreError;
 use payments::answer::Answer;
 use payments::environment::Environment;
@@ -154,7 +155,7 @@ pub(super) async fn glance(
     let schema = mapping::resolve(options.mapping.as_deref(), writes, reading).await?;
     let mut profile = Profile::of(&schema, installed);
     profile.turn_off_unconfigured(&options.policy.rules);
-    crate::own_rules::apply(&options.rules, &mut profile, reading).await;
+    mapping::own_rules::apply(&options.rules, &mut profile, reading).await;
     let not_yet = "The tables have not been inspected yet.";
     let facts = ServerFacts {
         profile: profile.name.clone(),

@@ -47,8 +47,8 @@ pub use proposal::{Entry, Proposal, Relation};
 pub use related::{Related, UnpaidOrders};
 pub use sample::Orders;
 
-use super::mapping::Source;
 use super::postgres::PgStore;
+use mapping::Source;
 use monitor::store_error::StoreError;
 
 /// For the catalogue; one of 10,000 tables takes a few seconds.

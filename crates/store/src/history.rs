@@ -13,9 +13,9 @@ use payments::time::Instant;
 use serde_json::{Value, json};
 
 use super::postgres::PgStore;
-use super::question::Question;
 use super::reading::Given;
 use super::rows::rows;
+use mapping::question::Question;
 
 /// The number of actions that one report can cover.
 const MOST_ACTIONS: usize = 100_000;

@@ -1,9 +1,9 @@
 //! Finds the indexes that the queries need and the database lacks. Indexes on other servers are not
 //! visible.
 
-use super::mapping::{self, Index};
 use super::postgres::PgStore;
 use super::reading::Reading;
+use mapping::Index;
 use monitor::store_error::StoreError;
 
 impl PgStore {

@@ -6,13 +6,13 @@
 use sqlx::{Decode, Executor, Postgres, Type};
 
 use super::error::{meaning, sqlstate};
-use super::library;
-use super::mapping::install::Generated;
-use super::mapping::{self, Mapping, Schema, WriteSupport};
 use super::options::{INSTALLER, StoreOptions};
 use super::reading::{Plans, Reading, only};
 use super::scripted;
 use super::version;
+use mapping::install::Generated;
+use mapping::library;
+use mapping::{Mapping, Schema, WriteSupport};
 use monitor::store_error::StoreError;
 use payments::environment::Environment;
 

@@ -7,10 +7,10 @@
 
 use std::collections::BTreeMap;
 
-use super::mapping::install::Generated;
 use super::postgres::PgStore;
 use super::reading::{Given, Reading};
 use super::version::SchemaVersion;
+use mapping::install::Generated;
 use monitor::store_error::StoreError;
 
 /// `what hash`, a line an object: written by `UNSTUCK_BLESS=1 cargo test installed` from a fresh installation.

@@ -4,11 +4,11 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::Value;
 
-use crate::mapping::database::{Columns, Database};
-use crate::own_rules::Replacement;
 use crate::postgres::PgStore;
 use crate::reading::{Given, Reading, only};
-use crate::statement::Checked;
+use mapping::database::{Columns, Database};
+use mapping::own_rules::Replacement;
+use mapping::statement::Checked;
 use monitor::store_error::StoreError;
 
 impl PgStore {
@@ -20,7 +20,7 @@ impl PgStore {
         self.at_desk(
             self.options.read_within,
             "reading the catalogue",
-            async |reading| crate::mapping::columns_of(tables, reading).await,
+            async |reading| mapping::columns_of(tables, reading).await,
         )
         .await
     }

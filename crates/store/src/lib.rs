@@ -1,11 +1,12 @@
-//! PostgreSQL access: mappings, the SQL gate, rows, polls and guarded functions.
+//! PostgreSQL access: polls, reads, guarded calls and the install script.
 //!
-//! Text from a file reaches a server only as a [`statement::Checked`], and only through `vouched`,
+//! Text from a file reaches a server only as a [`Checked`], and only through `vouched`,
 //! `batched` and `scripted` below, which are the only places that tell sqlx to trust it. Every
 //! other statement is a literal.
 
 use std::sync::Arc;
 
+use mapping::statement::Checked;
 use sqlx::{AssertSqlSafe, SqlSafeStr, SqlStr};
 use tokio::time::Instant;
 
@@ -14,40 +15,32 @@ mod approvals;
 mod attribution;
 pub mod background;
 mod batch;
-pub mod calls;
 mod case;
 pub mod chain;
 mod citus;
 mod connect;
 pub mod discover;
 mod error;
-pub mod gate;
 mod history;
 mod indexes;
 pub mod install;
 pub mod installed;
 mod introspection;
 mod known;
-pub mod library;
 mod live;
-pub mod mapping;
 mod operator_role;
 pub mod options;
-pub mod own_rules;
 mod poll;
 pub mod postgres;
-pub mod profile;
-pub mod question;
 mod reading;
 mod record_facts;
 mod rows;
 mod search;
 pub mod settlement;
-pub mod statement;
 pub mod version;
 
 /// The text of a checked statement, for the server.
-fn vouched(checked: &statement::Checked) -> SqlStr {
+fn vouched(checked: &Checked) -> SqlStr {
     trusted(checked.shared_sql())
 }
 

@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use sqlx::postgres::PgConnectOptions;
 
-use super::mapping::Mapping;
-use super::own_rules::RuleSettings;
+use mapping::Mapping;
+use mapping::own_rules::RuleSettings;
 use monitor::store_error::StoreError;
 use payments::environment::Environment;
 use payments::policy::Policy;

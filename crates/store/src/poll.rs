@@ -19,10 +19,10 @@ use tokio::time::Instant;
 
 use super::connect::{Asking, Bound};
 use super::options::StoreOptions;
-use super::question::Question;
 use super::reading::{Ahead, Given, Request, Then, only};
 use super::{clock, locked, rows};
 use guard::approval::MOST_DECISIONS;
+use mapping::question::Question;
 use monitor::backlog::MOST_ROWS;
 use monitor::snapshot::{Attention, Cost, Snapshot};
 

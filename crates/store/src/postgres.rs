@@ -15,11 +15,11 @@ use super::connect::{self, Asking, Bound, Standing};
 use super::known::KnownOperations;
 use super::options::{Lifetime, StoreOptions};
 use super::poll::{self, Books, PollState};
-use super::question::Question;
 use super::reading::{Ahead, Fit, Given, Plans, Reading, Request, Then};
 use super::rows::Field;
 use super::{clock, locked};
 use guard::server::ServerFacts;
+use mapping::question::Question;
 use monitor::snapshot::{Attention, Snapshot};
 use monitor::store_error::StoreError;
 

@@ -18,12 +18,12 @@ use sqlx::{Column as _, Connection as _, Executor as _, Row as _, Statement as _
 use tokio::time::Instant;
 
 use super::error::{does_not_fit, is_about_another_server, is_lost, meaning, sqlstate, with_grant};
-use super::mapping::database::Columns;
-use super::mapping::{Planning, built_in};
 use super::options::{APPLICATION, StoreOptions};
 use super::rows::{Field, Reader};
-use super::statement::Checked;
 use super::{clock, operator_role, vouched};
+use mapping::database::Columns;
+use mapping::statement::Checked;
+use mapping::{Planning, built_in};
 use monitor::store_error::StoreError;
 use payments::fault::step;
 use pgconnect::Pooling;

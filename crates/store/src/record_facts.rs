@@ -4,14 +4,14 @@ use std::time::Duration;
 
 use super::connect::{Asking, Bound};
 use super::known::Known;
-use super::mapping::Relation;
 use super::postgres::PgStore;
-use super::profile::{Effects, Profile};
-use super::question::Question;
 use super::reading::{Ahead, Given, Reading, Request, Then};
 use super::rows::{Field, Reader};
 use guard::approval::{ApprovalRequest, ResumeRequest};
 use guard::record_facts::RecordFacts;
+use mapping::Relation;
+use mapping::profile::{Effects, Profile};
+use mapping::question::Question;
 use monitor::store_error::StoreError;
 use payments::application::StepFacts;
 use payments::environment::Environment;

@@ -1,8 +1,8 @@
 //! Searches for a payment by a customer's details, and for other orders with the same cause.
 
 use super::postgres::PgStore;
-use super::question::Question;
 use super::reading::Given;
+use mapping::question::Question;
 use monitor::store_error::StoreError;
 use payments::time::Instant;
 use triage::candidates::{Candidate, MOST_CANDIDATES};

@@ -1,8 +1,8 @@
 //! Reads the version of schema `unstuck` in a database.
 
-use super::profile::Installed;
 use super::reading::{Reading, Request, only};
 use super::rows::rows;
+use mapping::profile::Installed;
 use monitor::store_error::StoreError;
 
 /// The version that this program installs. Each one before it has a migration in `queries/install/migrations`.

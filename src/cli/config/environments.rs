@@ -4,9 +4,9 @@ use std::path::Path;
 
 use super::{EnvironmentConfig, Pooling, policy, responses, secrets};
 use declared::Section;
+use mapping::built_in;
 use payments::environment::{Environment, EnvironmentKind};
 use pgconnect::PasswordCommand;
-use store::mapping::built_in;
 
 /// Reads every environment. `providers` and `schemas` are the names that it may refer to.
 pub fn read(

@@ -4,7 +4,7 @@ use std::io;
 use std::path::{Path, PathBuf};
 
 use declared::{Mistake, Section};
-use store::own_rules::{OwnRule, RuleMistake, RuleSettings, SwitchedOff, built_in_ids};
+use mapping::own_rules::{OwnRule, RuleMistake, RuleSettings, SwitchedOff, built_in_ids};
 use toml::Spanned;
 
 use super::{ConfigError, Located};

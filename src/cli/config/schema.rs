@@ -11,10 +11,10 @@ mod policy;
 mod responses;
 mod roles;
 
+use ::mapping::Kind;
 use declared::Alias;
 use payments::time::Seconds;
 use serde_json::Value;
-use store::mapping::Kind;
 
 /// A kind of TOML file that users write.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

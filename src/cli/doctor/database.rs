@@ -5,12 +5,12 @@ use std::collections::BTreeMap;
 use super::{CheckState, Finding};
 use crate::cli::settings::{Settings, SettingsError};
 use guard::server::{DisabledReason, ServerFacts};
+use mapping::Index;
+use mapping::own_rules::Replacement;
 use monitor::store_error::StoreError;
 use payments::answer::Answer;
 use payments::environment::EnvironmentKind;
 use payments::time::{self, Instant, Now, Seconds};
-use store::mapping::Index;
-use store::own_rules::Replacement;
 
 /// Reports that there is no usable database address.
 pub fn no_store(error: &SettingsError, settings: &Settings) -> Finding {

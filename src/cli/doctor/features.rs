@@ -56,7 +56,7 @@ fn feature_of_query(query: &str) -> Option<&'static str> {
 
 #[cfg(test)]
 mod tests {
-    use store::question::Question;
+    use mapping::question::Question;
 
     use super::describe;
 

@@ -2,8 +2,8 @@
 
 use super::Finding;
 use guard::server::ServerFacts;
+use mapping::own_rules::RuleSettings;
 use payments::rule::{RuleReport, RuleState};
-use store::own_rules::RuleSettings;
 
 /// One line for each own rule. Those that are off or do not fit the tables are already listed with the server's facts.
 pub fn findings(

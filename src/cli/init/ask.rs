@@ -5,8 +5,8 @@ mod recovery;
 
 use std::io::BufRead;
 
+use mapping::Source;
 use store::discover::{Certainty, Discovery, Entry, Relation, Table};
-use store::mapping::Source;
 
 use super::show::text;
 use crate::cli::out::Out;

@@ -5,9 +5,9 @@ use std::io::{self, Write as _};
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _, chown};
 use std::path::Path;
 
+use mapping::{SAME_ROW, Source};
 use payments::links::Links;
 use store::discover::{Certainty, Finish, Proposal, Relation};
-use store::mapping::{self, SAME_ROW, Source};
 use toml_edit::{Array, DocumentMut, InlineTable, Item, Table, Value, value};
 
 use super::{commented, provider_section};

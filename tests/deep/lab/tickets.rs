@@ -8,11 +8,11 @@ use demo::incident::{self, StuckRecord, Truth};
 use demo::provider::ChargeStatus;
 use demo::traffic::TrafficRate;
 use demo::world::{World, WorldOptions};
+use mapping::question::Question;
 use serde_json::Value;
 use sqlx::ConnectOptions as _;
 use store::options::StoreOptions;
 use store::postgres::PgStore;
-use store::question::Question;
 use tempfile::TempDir;
 use unstuck::demo::lab_policy;
 

@@ -8,11 +8,11 @@ use demo::provider::{LabProvider, ProviderControl, ProviderFeatures};
 use demo::service::{
     Job, JobReport, Recoverer, Service, ServiceBehaviour, ServiceOptions, StallPoint, Stalls,
 };
+use mapping::profile::{Installed, Profile};
+use mapping::question::Question;
 use serde_json::{Value, json};
 use sqlx::AssertSqlSafe;
 use sqlx::postgres::{PgPool, PgPoolOptions};
-use store::profile::{Installed, Profile};
-use store::question::Question;
 
 use crate::support::cluster::fresh_database;
 
@@ -206,7 +206,7 @@ impl Town {
 
     /// How many webhooks wait, as the console counts them.
     pub async fn waiting_webhooks(&self) -> i64 {
-        let reference = Profile::of(&store::mapping::built_in::schema(), Installed::No);
+        let reference = Profile::of(&mapping::built_in::schema(), Installed::No);
         let pulse = reference
             .question(Question::Pulse)
             .unwrap()
@@ -234,7 +234,7 @@ impl Town {
             "saga_limit_s": 3_600, "grace_s": 0,
         });
         let mut found = Vec::new();
-        for file in Profile::of(&store::mapping::built_in::schema(), Installed::No).rules {
+        for file in Profile::of(&mapping::built_in::schema(), Installed::No).rules {
             let (id, rule) = (file.rule.id, file.checked.sql());
             let mut query = sqlx::query(AssertSqlSafe(rule))
                 .bind(chrono::DateTime::UNIX_EPOCH)

@@ -3,8 +3,9 @@
 use std::borrow::Cow;
 use std::sync::LazyLock;
 
+use mapping::calls;
 use regex::Regex;
-use store::{calls, installed};
+use store::installed;
 
 /// What a statement is for.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -46,8 +47,8 @@ const OWN_READS: &[&str] = &[
 const OWN_FILES: &[&str] = &[
     installed::FOUND,
     include_str!("../../../crates/store/src/version.sql"),
-    include_str!("../../../crates/store/src/mapping/catalog.sql"),
-    include_str!("../../../crates/store/src/mapping/replicated.sql"),
+    include_str!("../../../crates/mapping/src/catalog.sql"),
+    include_str!("../../../crates/mapping/src/replicated.sql"),
     include_str!("../../../crates/store/src/discover/shards.sql"),
     include_str!("../../../crates/store/src/poll/rules/proof.sql"),
     include_str!("../../../crates/store/src/locker.sql"),

@@ -4,11 +4,11 @@
 use tokio::time::Instant;
 
 use crate::postgres::PgStore;
-use crate::question::Question;
 use crate::reading::Given;
 use crate::{clock, locked};
 use guard::log::LogEntry;
 use guard::plan::Command;
+use mapping::question::Question;
 use monitor::store_error::StoreError;
 use payments::ids::PlanHash;
 use payments::time::Seconds;

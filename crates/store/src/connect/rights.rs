@@ -2,7 +2,7 @@
 //! there are any.
 
 use super::Asking;
-use crate::question::Question;
+use mapping::question::Question;
 use payments::answer::Answer;
 use payments::environment::{Environment, EnvironmentKind};
 

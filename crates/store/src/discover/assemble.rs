@@ -10,7 +10,7 @@ use super::order::Order;
 use super::proposal::{Proposal, Relation};
 use super::related::UnpaidOrders;
 use super::{Discovery, payments, roles};
-use crate::mapping::Source;
+use mapping::Source;
 
 /// The statuses of an order that stands in for its payment.
 const ORDER_UNPAID: &str = "order_unpaid";

@@ -12,9 +12,9 @@ use super::names::{senses, words};
 use super::proposal::{Relation, UNFINISHED};
 use super::row::{self, Row};
 use super::{Certainty, Discovery, ROWS, not_seen, roles, sample};
-use crate::mapping::Source;
 use crate::postgres::PgStore;
 use crate::reading::Given;
+use mapping::Source;
 
 /// The newest rows that meet a condition. The columns are listed because the login may not be allowed to read all.
 const NEWEST: &str = "SELECT pg_catalog.to_jsonb(unstuck_row) AS document FROM (\

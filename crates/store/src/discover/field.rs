@@ -6,7 +6,7 @@ use super::evidence::choose;
 use super::lexicon::Sense as S;
 use super::names::{senses, words};
 use super::roles;
-use crate::mapping::Source;
+use mapping::Source;
 
 /// A column of a row, or of the row that one of its foreign keys refers to.
 #[derive(Debug, Clone, PartialEq, Eq)]

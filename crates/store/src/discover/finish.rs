@@ -15,7 +15,7 @@ use super::names::senses;
 use super::proposal::Relation;
 use super::row::{self, Row};
 use super::states::{State, marked};
-use crate::mapping::Source;
+use mapping::Source;
 pub use template::FILL_IN;
 use template::{Sample, Templater};
 

@@ -8,8 +8,8 @@ use super::catalogue::literal;
 use super::evidence::Certainty;
 use super::proposal::Proposal;
 use super::provider_ids::is_provider_id;
-use crate::mapping::Source;
 use crate::postgres::PgStore;
+use mapping::Source;
 
 /// The number of ids that are compared with the providers' forms.
 pub(super) const SAMPLED_IDS: usize = 20;

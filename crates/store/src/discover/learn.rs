@@ -17,8 +17,8 @@ use super::order::Joins;
 use super::provider_ids::is_provider_id;
 use super::values::Values;
 use super::{Discovery, identity};
-use crate::mapping::Source;
 use crate::postgres::PgStore;
+use mapping::Source;
 
 /// How many paid rows are read, and how many of them the provider is asked about.
 const READ: usize = 200;

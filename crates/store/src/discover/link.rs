@@ -13,7 +13,7 @@ use super::proposal::Relation;
 use super::records::says_idempotency;
 use super::roles;
 use super::row::{self, Row};
-use crate::mapping::Source;
+use mapping::Source;
 
 /// An id this long, such as a UUID, does not equal another by chance.
 const UNMISTAKABLE_LENGTH: usize = 16;

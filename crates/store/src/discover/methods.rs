@@ -10,8 +10,8 @@ use super::names::{senses, words};
 use super::proposal::Relation;
 use super::provider_ids::{id_condition, is_provider_id};
 use super::values::Values;
-use crate::mapping::Source;
 use crate::postgres::PgStore;
+use mapping::Source;
 
 /// The provider whose ids are recognised by their values.
 pub const STRIPE: &str = "stripe";

@@ -13,8 +13,8 @@ use super::proposal::Relation;
 use super::roles;
 use super::states::{State, marked, states};
 use super::values::Values;
-use crate::mapping::Source;
 use crate::postgres::PgStore;
+use mapping::Source;
 
 const SAMPLE: usize = 2_000;
 

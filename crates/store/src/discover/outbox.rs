@@ -6,7 +6,7 @@ use super::lexicon::Sense as S;
 use super::names::senses;
 use super::proposal::Relation;
 use super::roles;
-use crate::mapping::Source;
+use mapping::Source;
 
 /// A table called outbox, or events with a time that is set once they are sent.
 pub fn find(tables: &[Table]) -> Option<Relation> {

@@ -11,7 +11,7 @@ use super::roles;
 use super::sample::Orders;
 use super::states::{State, Words, is_hold, marked};
 use super::{field, identity, payment_table};
-use crate::mapping::Source;
+use mapping::Source;
 
 /// From so many orders with several payments on, they are no accident.
 const SHARED_ORDERS: i64 = 3;

@@ -3,7 +3,7 @@
 use super::catalogue::Table;
 use super::evidence::{Certainty, Role, choose};
 use super::link::{Side, is_provider_key};
-use crate::mapping::Source;
+use mapping::Source;
 
 /// The states of a payment whose outcome is not stored yet.
 pub(super) const UNFINISHED: &[&str] = &["created", "open", "unknown"];

@@ -6,7 +6,7 @@ use serde_json::Value;
 
 use super::catalogue::{Column, Kind, Table};
 use super::row::{self, Row};
-use crate::mapping::Source;
+use mapping::Source;
 
 /// The prefixes of Stripe's ids that lead to a charge. The most direct one comes first.
 const PREFIXES: &[&str] = &["pi", "ch", "py", SESSION, "in", "po"];

@@ -9,7 +9,7 @@ use super::proposal::Relation;
 use super::recovery;
 use super::roles;
 use super::states::{State, Words};
-use crate::mapping::Source;
+use mapping::Source;
 
 /// What the words of a table's name or comment weigh.
 const NAMES: &[(S, i32)] = &[

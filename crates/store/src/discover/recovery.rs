@@ -6,7 +6,7 @@ use super::catalogue::{Column, Responses, Table};
 use super::evidence::Certainty::{Sure, Unsure};
 use super::names::words;
 use super::proposal::Relation;
-use crate::mapping::Source;
+use mapping::Source;
 
 /// How far a request has come at a recovery point.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]

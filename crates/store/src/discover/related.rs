@@ -12,8 +12,8 @@ use super::proposal::Relation;
 use super::provider_ids::{self, IdPlace};
 use super::states::is_hold;
 use super::{Discovery, payment_table, roles};
-use crate::mapping::Source;
 use crate::postgres::PgStore;
+use mapping::Source;
 
 /// How many tables are searched for provider ids, among the candidates for the payments and among their child tables.
 const MOST_SEARCHED: usize = 8;

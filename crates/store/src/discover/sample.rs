@@ -8,7 +8,7 @@ use super::catalogue::{Kind, Responses, Seen, Table};
 use super::proposal::Relation;
 use crate::reading::Reading;
 use crate::rows::rows;
-use crate::statement::Checked;
+use mapping::statement::Checked;
 use monitor::store_error::StoreError;
 use payments::time::Instant;
 
@@ -128,6 +128,10 @@ pub(super) async fn orders(
 }
 
 /// Makes a statement of a template that [`fill`] has completed.
+#[expect(
+    clippy::disallowed_methods,
+    reason = "the templates are literals, filled with quoted names and values"
+)]
 pub(super) fn statement(what: &str, sql: String, parameters: usize) -> Checked {
     Checked::sampling(what, sql, parameters)
 }

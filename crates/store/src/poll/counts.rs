@@ -13,9 +13,9 @@ use super::lists::LONGEST_REUSE;
 use crate::clock;
 use crate::connect::{Asking, Bound};
 use crate::options::StoreOptions;
-use crate::question::Question;
 use crate::reading::{Given, Request, only};
 use crate::rows::Line;
+use mapping::question::Question;
 
 /// The checksum leaves out some details, such as the oldest open transaction, so the rows are
 /// counted at least this often.

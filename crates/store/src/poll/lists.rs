@@ -16,8 +16,8 @@ use tokio::time::Instant;
 use crate::clock;
 use crate::connect::{Asking, Bound};
 use crate::options::StoreOptions;
-use crate::question::Question;
 use crate::reading::{Given, Request};
+use mapping::question::Question;
 
 /// The interval between two reads while the counts stay the same. Costly lists wait up to three
 /// times as long.

@@ -15,10 +15,10 @@ use std::time::Duration;
 use super::{Asking, Books};
 use crate::locked;
 use crate::options::StoreOptions;
-use crate::profile::{Coverage, RuleFile};
 use crate::reading::{Given, Reading, Request, Then};
 use entry::Entry;
 pub(crate) use entry::{Slice, Stretch};
+use mapping::profile::{Coverage, RuleFile};
 use monitor::snapshot::Attention;
 use monitor::store_error::StoreError;
 use payments::policy::RulePolicy;
@@ -319,9 +319,9 @@ pub(crate) async fn windows(policy: &RulePolicy, asking: &mut Asking<'_>, books:
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::profile::{Installed, Profile};
     use Attention::{Close, Distant};
     use chrono::DateTime;
+    use mapping::profile::{Installed, Profile};
     use sqlx::postgres::PgConnectOptions;
 
     fn at(second: i64) -> Instant {
@@ -329,7 +329,7 @@ mod tests {
     }
 
     fn reference() -> Vec<RuleFile> {
-        Profile::of(&crate::mapping::built_in::schema(), Installed::Current).rules
+        Profile::of(&mapping::built_in::schema(), Installed::Current).rules
     }
 
     #[test]

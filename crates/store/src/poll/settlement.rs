@@ -10,8 +10,8 @@ use super::lists::{SHARE_OF_POLL, grown};
 use crate::clock;
 use crate::connect::Asking;
 use crate::options::StoreOptions;
-use crate::question::Question;
 use crate::reading::Given;
+use mapping::question::Question;
 
 /// A list of more than one page is reused for this long, unless its first page or a report changes.
 const CACHE_LIFETIME: Duration = Duration::from_mins(1);

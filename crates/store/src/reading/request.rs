@@ -4,7 +4,7 @@ use payments::ids::RecordId;
 use serde::Serialize;
 use serde_json::value::RawValue;
 
-use crate::statement::Checked;
+use mapping::statement::Checked;
 
 /// The value of one parameter.
 #[derive(Debug, Clone)]

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use super::request::{Given, Request, Wanted};
 use crate::batch::Batch;
-use crate::statement::batchable;
+use mapping::statement::batchable;
 
 /// Runs before and after each request. It returns the microseconds since the message arrived, and
 /// limits the next statement to `$1` ms or to what is left of `$2` ms.

@@ -2,5 +2,3 @@
 
 #[cfg(test)]
 mod discover;
-#[cfg(test)]
-mod evasions;

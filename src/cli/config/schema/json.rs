@@ -1,7 +1,7 @@
 //! Writes the descriptions of keys as a JSON Schema.
 
+use mapping::{Kind, SAME_ROW};
 use serde_json::{Map, Value, json};
-use store::mapping::{Kind, SAME_ROW};
 
 use super::{Fallback, Key, Shape};
 

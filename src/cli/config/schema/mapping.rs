@@ -1,6 +1,6 @@
 //! The keys of `[schemas.NAME]`. Relations and roles come from the table that the reader uses.
 
-use store::mapping::{Kind, Relation};
+use mapping::{Kind, Relation};
 
 use super::Shape::{self, Duration, Row, Rows, Step, Table, Text, Texts};
 use super::{Key, key, roles};

@@ -1,6 +1,6 @@
 //! The description of each relation and role of a mapping.
 
-use store::mapping::Relation;
+use mapping::Relation;
 
 /// Roles with their descriptions.
 type Descriptions = &'static [(&'static str, &'static str)];

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use mapping::Source;
 use store::discover::{Certainty, Proposal, Relation};
-use store::mapping::Source;
 
 use super::{Answers, NONE};
 use crate::cli::init::show::text;

@@ -1,0 +1,256 @@
+//! The values of `[finish]`: constants, texts with placeholders, and JSON documents of both.
+
+use std::collections::BTreeMap;
+use std::str::FromStr;
+
+use crate::sql::literal;
+
+/// The variable of the generated function that holds the value of every placeholder, as `jsonb`.
+pub(super) const VALUES: &str = "unstuck_values";
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Value {
+    Text(Vec<Piece<Placeholder>>),
+    /// A number or a boolean, as JSON writes it.
+    Scalar(String),
+    List(Vec<Value>),
+    Object(BTreeMap<String, Value>),
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Piece<P> {
+    Literal(String),
+    Placeholder(P),
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Placeholder {
+    /// One of `NAMES`.
+    Named(&'static str),
+    /// A column of the record, as it was before the step.
+    Record(String),
+    /// A column of the payment, as it was before the step or as it was inserted.
+    Payment(String),
+}
+
+/// The placeholders that a team may write.
+const NAMES: &[&str] = &[
+    "ref",
+    "amount",
+    "amount_minor",
+    "currency",
+    "currency_lower",
+    "order",
+    "scope",
+    "key",
+    "reason",
+    "payment",
+    "provider",
+    "now",
+    "until",
+    "actor",
+    "attempt",
+    "outcome",
+    "uuid",
+    "null",
+];
+
+/// The placeholders that hold an instant. `locked_at` is ours alone: the time that makes a lock end at `until`.
+const INSTANTS: &[&str] = &["now", "until", "locked_at"];
+
+/// Splits a text at its placeholders. `{{` and `}}` stand for braces.
+///
+/// # Errors
+/// A brace that is not closed or not opened.
+pub fn pieces(text: &str) -> Result<Vec<Piece<String>>, String> {
+    let mut pieces = Vec::new();
+    let mut plain = String::new();
+    let mut letters = text.chars().peekable();
+    while let Some(letter) = letters.next() {
+        match letter {
+            '{' | '}' if letters.next_if_eq(&letter).is_some() => plain.push(letter),
+            '{' => {
+                let name: String =
+                    std::iter::from_fn(|| letters.next_if(|next| !['{', '}'].contains(next)))
+                        .collect();
+                if letters.next() != Some('}') {
+                    return Err("a { is not closed. Write {{ for a literal brace".to_owned());
+                }
+                pieces.extend(
+                    (!plain.is_empty()).then(|| Piece::Literal(std::mem::take(&mut plain))),
+                );
+                pieces.push(Piece::Placeholder(name));
+            }
+            '}' => {
+                return Err("a } has no opening brace. Write }} for a literal brace".to_owned());
+            }
+            _ => plain.push(letter),
+        }
+    }
+    pieces.extend((!plain.is_empty()).then_some(Piece::Literal(plain)));
+    Ok(pieces)
+}
+
+impl FromStr for Placeholder {
+    type Err = String;
+
+    fn from_str(name: &str) -> Result<Self, String> {
+        if let Some(column) = name.strip_prefix("record.") {
+            return Ok(Self::Record(column.to_owned()));
+        }
+        if let Some(column) = name.strip_prefix("payment.") {
+            return Ok(Self::Payment(column.to_owned()));
+        }
+        let known = NAMES.iter().find(|known| **known == name).ok_or_else(|| {
+            format!(
+                "unknown placeholder {{{name}}}. Use one of {}, record.COLUMN or payment.COLUMN",
+                NAMES.join(", ")
+            )
+        })?;
+        Ok(Self::Named(known))
+    }
+}
+
+impl Placeholder {
+    /// Its value as `jsonb`.
+    fn json(&self) -> String {
+        match self {
+            Self::Named("uuid") => "to_jsonb(gen_random_uuid())".to_owned(),
+            Self::Named("null") => "'null'::jsonb".to_owned(),
+            Self::Named(name) => format!("({VALUES} -> '{name}')"),
+            Self::Record(column) => format!("({VALUES} -> 'record' -> {})", literal(column)),
+            Self::Payment(column) => format!("({VALUES} -> 'payment_row' -> {})", literal(column)),
+        }
+    }
+
+    fn text(&self) -> String {
+        format!("({} #>> '{{}}')", self.json())
+    }
+}
+
+impl Value {
+    /// A text in which placeholders may stand.
+    ///
+    /// # Errors
+    /// A placeholder that does not exist, or a stray brace.
+    pub fn text(text: &str) -> Result<Self, String> {
+        let parsed = pieces(text)?.into_iter().map(|piece| match piece {
+            Piece::Literal(text) => Ok(Piece::Literal(text)),
+            Piece::Placeholder(name) => name.parse().map(Piece::Placeholder),
+        });
+        parsed.collect::<Result<_, _>>().map(Self::Text)
+    }
+
+    pub(super) fn named(name: &'static str) -> Self {
+        Self::Text(vec![Piece::Placeholder(Placeholder::Named(name))])
+    }
+
+    /// The value itself, when it is a text or a number without placeholders.
+    pub(crate) fn constant(&self) -> Option<&str> {
+        match self {
+            Self::Scalar(text) => Some(text),
+            Self::Text(pieces) => match pieces.as_slice() {
+                [] => Some(""),
+                [Piece::Literal(text)] => Some(text),
+                _ => None,
+            },
+            Self::List(_) | Self::Object(_) => None,
+        }
+    }
+
+    /// Every placeholder in it, at any depth.
+    pub(super) fn placeholders(&self) -> Vec<&Placeholder> {
+        match self {
+            Self::Text(pieces) => {
+                let placeholders = pieces.iter().filter_map(|piece| match piece {
+                    Piece::Placeholder(placeholder) => Some(placeholder),
+                    Piece::Literal(_) => None,
+                });
+                placeholders.collect()
+            }
+            Self::Scalar(_) => Vec::new(),
+            Self::List(items) => items.iter().flat_map(Self::placeholders).collect(),
+            Self::Object(fields) => fields.values().flat_map(Self::placeholders).collect(),
+        }
+    }
+
+    /// The value for a column, as text that the column's type reads. `zone` is that of a timestamp without one.
+    pub(super) fn for_column(&self, type_name: &str, zone: &str) -> String {
+        if let Some(constant) = self.constant() {
+            return literal(constant);
+        }
+        let Self::Text(pieces) = self else {
+            return format!("{}::text", self.json());
+        };
+        match pieces.as_slice() {
+            [Piece::Placeholder(instant @ Placeholder::Named(name))]
+                if INSTANTS.contains(name) && ["timestamp", "date"].contains(&type_name) =>
+            {
+                format!(
+                    "({}::timestamptz AT TIME ZONE {zone})::text",
+                    instant.text()
+                )
+            }
+            [Piece::Placeholder(Placeholder::Named("null"))] => "NULL".to_owned(),
+            [Piece::Placeholder(only)] if ["json", "jsonb"].contains(&type_name) => {
+                format!("{}::text", only.json())
+            }
+            [Piece::Placeholder(only)] => only.text(),
+            several => joined(several),
+        }
+    }
+
+    /// The value inside a document. A placeholder that stands alone keeps its type, so an amount is a number.
+    fn json(&self) -> String {
+        match self {
+            Self::Scalar(text) => format!("{}::jsonb", literal(text)),
+            Self::Text(pieces) => match pieces.as_slice() {
+                [Piece::Placeholder(only)] => only.json(),
+                several => format!("to_jsonb({})", joined(several)),
+            },
+            Self::List(items) => format!(
+                "jsonb_build_array({})",
+                items.iter().map(Self::json).collect::<Vec<_>>().join(", ")
+            ),
+            Self::Object(fields) => {
+                let fields = fields
+                    .iter()
+                    .map(|(name, value)| format!("{}, {}", literal(name), value.json()));
+                format!(
+                    "jsonb_build_object({})",
+                    fields.collect::<Vec<_>>().join(", ")
+                )
+            }
+        }
+    }
+}
+
+fn joined(pieces: &[Piece<Placeholder>]) -> String {
+    let parts = pieces.iter().map(|piece| match piece {
+        Piece::Literal(text) => format!(", {}", literal(text)),
+        Piece::Placeholder(placeholder) => format!(", {}", placeholder.text()),
+    });
+    format!("concat(''::text{})", parts.collect::<String>())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn doubled_braces_are_text_and_single_ones_are_placeholders() {
+        let expected = [
+            Piece::Literal("{a}:".to_owned()),
+            Piece::Placeholder("key".to_owned()),
+        ];
+        assert_eq!(pieces("{{a}}:{key}").unwrap(), expected);
+        for wrong in ["{key", "key}", "{a{b}"] {
+            assert!(pieces(wrong).is_err(), "{wrong}");
+        }
+        assert!(
+            Value::text("{charge}")
+                .unwrap_err()
+                .contains("Use one of ref, amount")
+        );
+    }
+}

@@ -1,0 +1,316 @@
+//! The SQL gate: validates the SQL in a mapping or a team's own rule. No other user text becomes
+//! part of a statement.
+//!
+//! A text is one SELECT, one condition or a table name. It is tokenised and parsed, and the
+//! statement is rebuilt from the tokens, so comments cannot hide anything. The functions that it
+//! calls are collected here and later looked up in the server's catalogue, where any that may write
+//! are volatile. This module works on text only, without a connection or a mapping.
+
+use sqlparser::dialect::PostgreSqlDialect;
+use sqlparser::parser::{Parser, ParserError};
+use sqlparser::tokenizer::{Location, Token, TokenWithSpan, Tokenizer, Whitespace};
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Form {
+    Select,
+    Condition,
+    /// The name of a table or view.
+    Table,
+    /// A rule file: one SELECT that may use `$1`, `$2` and `$3`, and may end with a semicolon.
+    Rule,
+    /// A file that replaces a built-in query: the same, with the parameters `$1` to `$9` in its own casts.
+    Query,
+}
+
+/// The parameters of a rule: number, name and type.
+const RULE_PARAMETERS: &[(u16, &str, &str)] = &[
+    (1, "$1", "timestamptz"),
+    (2, "$2", "timestamptz"),
+    (3, "$3", "jsonb"),
+];
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Passed {
+    pub text: String,
+    pub calls: Vec<Call>,
+    /// The numbers of the parameters that it uses. Only a rule has any.
+    pub parameters: Vec<u16>,
+}
+
+/// A name with a parenthesis after it: a function, if the catalogue knows one.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Call {
+    pub schema: Option<String>,
+    pub name: String,
+    pub at: Place,
+}
+
+/// Line and column, from 1.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct Place {
+    pub line: u64,
+    pub column: u64,
+}
+
+/// Why a text did not pass, and what to write instead.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Refused {
+    pub at: Place,
+    pub why: String,
+}
+
+/// Longer texts would need more stack to take apart than a thread has. So would deeper ones.
+const MOST_WORDS: usize = 2_000;
+const DEEPEST: usize = 12;
+
+/// Words of change that no read needs, not even as a name.
+const VERBS: &str =
+    "CALL COPY DELETE DO EXECUTE INSERT INTO MERGE OPERATOR PREPARE SHARE TRUNCATE UPDATE";
+
+/// Reads a text of a mapping, or a rule file.
+///
+/// # Errors
+/// It is not one SELECT, condition or name, or holds what PostgreSQL could read in another way.
+pub fn read(form: Form, text: &str) -> Result<Passed, Refused> {
+    // Texts stay as they are written, with their doubled quotes.
+    let tokens = Tokenizer::new(&PostgreSqlDialect {}, text)
+        .with_unescape(false)
+        .tokenize_with_location();
+    let mut tokens = tokens.map_err(|error| refused(error.location, error.message))?;
+    if matches!(form, Form::Rule | Form::Query) {
+        remove_final_semicolon(&mut tokens);
+    }
+    small_enough(&tokens)?;
+    let passed = Passed {
+        text: joined(form, &tokens)?,
+        calls: calls(&tokens),
+        parameters: tokens
+            .iter()
+            .filter_map(|token| parameter(form, &token.token))
+            .map(|(number, ..)| number)
+            .collect(),
+    };
+    parse(form, tokens)?;
+    Ok(passed)
+}
+
+fn remove_final_semicolon(tokens: &mut Vec<TokenWithSpan>) {
+    let last = tokens
+        .iter()
+        .enumerate()
+        .rfind(|(_, token)| !matches!(token.token, Token::Whitespace(_)));
+    if let Some((position, token)) = last
+        && token.token == Token::SemiColon
+    {
+        tokens.truncate(position);
+    }
+}
+
+/// The parameter that a token stands for, if this form may have it.
+fn parameter(form: Form, token: &Token) -> Option<(u16, &'static str, &'static str)> {
+    let (Form::Rule, Token::Placeholder(written)) = (form, token) else {
+        return None;
+    };
+    RULE_PARAMETERS
+        .iter()
+        .find(|(_, name, _)| name == written)
+        .copied()
+}
+
+fn refused(at: Location, why: impl Into<String>) -> Refused {
+    Refused {
+        at: Place {
+            line: at.line.max(1),
+            column: at.column.max(1),
+        },
+        why: why.into(),
+    }
+}
+
+fn small_enough(tokens: &[TokenWithSpan]) -> Result<(), Refused> {
+    let mut depth = 0_usize;
+    let words = tokens
+        .iter()
+        .filter(|token| !matches!(token.token, Token::Whitespace(_)));
+    for (nth, token) in words.enumerate() {
+        if matches!(token.token, Token::LParen | Token::LBracket) {
+            depth = depth.saturating_add(1);
+        } else if matches!(token.token, Token::RParen | Token::RBracket) {
+            depth = depth.saturating_sub(1);
+        }
+        if depth > DEEPEST || nth > MOST_WORDS {
+            return Err(refused(
+                token.span.start,
+                "this SQL is too long or too deeply nested. Put it in a view, and use the \
+                 view's name",
+            ));
+        }
+    }
+    Ok(())
+}
+
+/// The words as one text, when PostgreSQL cuts it in the same way whatever its settings are.
+fn joined(form: Form, tokens: &[TokenWithSpan]) -> Result<String, Refused> {
+    let (mut text, mut unquoted) = (String::new(), String::new());
+    for token in tokens {
+        let wrong = |why: String| Err(refused(token.span.start, why));
+        let comment = matches!(
+            token.token,
+            Token::Whitespace(
+                Whitespace::SingleLineComment { .. } | Whitespace::MultiLineComment(_)
+            )
+        );
+        let word = if comment {
+            " ".to_owned()
+        } else if let Some((_, name, kind)) = parameter(form, &token.token) {
+            // With its type, a parameter means the same whether or not a value is bound to it.
+            format!("{name}::{kind} ")
+        } else if let Some(why) = doubt(form, &token.token, &unquoted) {
+            return wrong(why);
+        } else {
+            token.token.to_string()
+        };
+        text.push_str(&word);
+        unquoted.push_str(if word.starts_with(['\'', '"']) {
+            "''"
+        } else {
+            &word
+        });
+        if unquoted.ends_with("--") || unquoted.ends_with("/*") {
+            return wrong(
+                "these characters would start an SQL comment. Put a space between them".to_owned(),
+            );
+        }
+    }
+    Ok(text)
+}
+
+/// Why a word may mean more than it shows, or does not belong here; `before` is what stands before it.
+fn doubt(form: Form, token: &Token, before: &str) -> Option<String> {
+    if let (Form::Query, Token::Placeholder(name)) = (form, token) {
+        let is_parameter = matches!(name.as_bytes(), [b'$', b'1'..=b'9']);
+        return (!is_parameter).then(|| format!("a query has no parameter {token}"));
+    }
+    if form == Form::Rule && *token == Token::SemiColon {
+        return Some(
+            "a rule must be a single SELECT. Put the second query in its own file".to_owned(),
+        );
+    }
+    if form == Form::Rule && matches!(token, Token::Placeholder(_)) {
+        return Some(format!("a rule has no parameter {token}. Use $1, $2 or $3"));
+    }
+    if let Token::SingleQuotedString(text) = token {
+        let why = "backslashes in strings are not allowed, because their meaning depends on server \
+         settings. For example, write [0-9] instead of \\d";
+        return text.contains(['\\', '\0']).then(|| why.to_owned());
+    }
+    let Token::Word(word) = token else {
+        return (!is_plain(token)).then(|| {
+            format!(
+                "{token} is not supported in a rule or a mapping. Put this SQL in a view instead"
+            )
+        });
+    };
+    if word.quote_style.is_some() {
+        return before
+            .ends_with('&')
+            .then(|| "Unicode escapes are not supported. Write the name without U&".to_owned());
+    }
+    let word = word.value.to_uppercase();
+    let what = match form {
+        Form::Rule => "rule",
+        Form::Query => "query",
+        Form::Select | Form::Condition | Form::Table => "description",
+    };
+    VERBS.split(' ').any(|verb| verb == word).then(|| {
+        format!(
+            "{word} is not allowed, because a {what} may only read. If it is a column name, \
+             put it in double quotes"
+        )
+    })
+}
+
+/// What may stand between names, numbers and texts: no semicolon, no parameter, no operator of others.
+const MARKS: &str =
+    ", . ( ) [ ] :: = <> < > <= >= + - * / % & | || && ~ ~* !~ !~* -> ->> #> #>> @> <@ ? =>";
+
+fn is_plain(token: &Token) -> bool {
+    let written = token.to_string();
+    matches!(token, Token::Number(_, false) | Token::Whitespace(_))
+        || MARKS.split(' ').any(|mark| mark == written)
+}
+
+/// Every name with a parenthesis after it, with its schema, as the catalogue spells them.
+fn calls(tokens: &[TokenWithSpan]) -> Vec<Call> {
+    let words: Vec<&TokenWithSpan> = tokens
+        .iter()
+        .filter(|token| !matches!(token.token, Token::Whitespace(_)))
+        .collect();
+    let name = |token: Option<&&TokenWithSpan>| {
+        let Token::Word(word) = &token?.token else {
+            return None;
+        };
+        let quoted = word.quote_style.is_some();
+        Some(if quoted {
+            word.value.replace("\"\"", "\"")
+        } else {
+            word.value.to_lowercase()
+        })
+    };
+    let mut calls = Vec::new();
+    for (nth, _) in words
+        .iter()
+        .enumerate()
+        .filter(|(_, token)| token.token == Token::LParen)
+    {
+        let before = |back: usize| nth.checked_sub(back).and_then(|at| words.get(at));
+        let (Some(called), Some(at)) = (name(before(1)), before(1)) else {
+            continue;
+        };
+        let qualified = before(2).is_some_and(|token| token.token == Token::Period);
+        let schema = if qualified { name(before(3)) } else { None };
+        calls.push(Call {
+            schema,
+            name: called,
+            at: refused(at.span.start, "").at,
+        });
+    }
+    calls
+}
+
+/// The parser's reading: exactly one thing of this form, to the end of the text.
+fn parse(form: Form, tokens: Vec<TokenWithSpan>) -> Result<(), Refused> {
+    let mut parser = Parser::new(&PostgreSqlDialect {}).with_tokens_with_locations(tokens);
+    let (parsed, wanted) = match form {
+        Form::Select | Form::Rule | Form::Query => (parser.parse_query().map(drop), "one SELECT"),
+        Form::Condition => (parser.parse_expr().map(drop), "one condition"),
+        Form::Table => (
+            parser.parse_object_name(false).map(drop),
+            "the name of a table or view, or one SELECT",
+        ),
+    };
+    let at = parser.peek_token_ref();
+    match parsed {
+        Ok(()) if at.token == Token::EOF => Ok(()),
+        Ok(()) => Err(refused(
+            at.span.start,
+            format!("unexpected {}. Write only {wanted}", at.token),
+        )),
+        Err(ParserError::RecursionLimitExceeded) => Err(refused(
+            at.span.start,
+            "this SQL is too deeply nested. Put it in a view, and use the view's name",
+        )),
+        Err(error) => {
+            let said = error.to_string();
+            let said = said
+                .trim_start_matches("sql parser error: ")
+                .split(" at Line")
+                .next()
+                .unwrap_or_default();
+            Err(refused(at.span.start, format!("{said}. Write {wanted}")))
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,313 @@
+//! Finds the indexes that a team's tables lack. It asks the planner, so an index counts however it
+//! is defined.
+
+use super::link::Link;
+use super::schema::source_sql;
+use super::sql::quoted;
+use super::{Relation, Schema, Source, UNFINISHED};
+use crate::database::Database;
+use crate::statement::Checked;
+use monitor::store_error::StoreError;
+
+/// The role that an index is over, the states of its rows (none: all rows), and who needs it.
+const NEEDS: &[(Relation, &str, &[&str], &str)] = &[
+    (Relation::Payments, "created_at", UNFINISHED, "each poll"),
+    (
+        Relation::IdempotencyKeys,
+        "created_at",
+        &["in_progress"],
+        "each poll",
+    ),
+    (Relation::Outbox, "created_at", &["unsent"], "each poll"),
+    (Relation::Payments, "created_at", &[], "each rule check"),
+    (Relation::Payments, "updated_at", &[], "each rule check"),
+    (Relation::IdempotencyKeys, "created_at", &[], "rule I16"),
+    (
+        Relation::Payments,
+        "order_id",
+        &[],
+        "each search for an order",
+    ),
+    (
+        Relation::Payments,
+        "provider_ref",
+        &[],
+        "each search for a charge",
+    ),
+    (
+        Relation::IdempotencyKeys,
+        "created_at",
+        &["unknown"],
+        "each poll",
+    ),
+    (
+        Relation::IdempotencyKeys,
+        "order_id",
+        &[],
+        "each search for an order",
+    ),
+    (
+        Relation::IdempotencyKeys,
+        "provider_ref",
+        &[],
+        "each resume",
+    ),
+    (Relation::Attempts, "key", &[], "each list"),
+    (Relation::ProviderCalls, "key", &[], "each list"),
+    (Relation::ApiRequests, "key", &[], "each list"),
+    (
+        Relation::Transitions,
+        "payment_id",
+        &[],
+        "opening a payment",
+    ),
+    (Relation::Transitions, "at", &[], "rule I6"),
+    (Relation::Refunds, "payment_id", &[], "opening a payment"),
+    (Relation::ApiRequests, "at", &[], "each poll"),
+    (Relation::ProviderCalls, "at", &[], "each poll"),
+    (Relation::WebhookEvents, "applied_at", &[], "each poll"),
+    (Relation::WebhookEvents, "event_id", &[], "rule I11"),
+    (
+        Relation::WebhookEvents,
+        "provider_ref",
+        &[],
+        "opening a payment",
+    ),
+];
+
+const ANY_INDEX: &str = "SELECT pg_catalog.set_config('enable_seqscan', 'off', true)";
+
+/// On Citus the workers plan the scans. Only a `SET LOCAL` statement reaches them, and only after the first of these.
+const ANY_INDEX_ON_WORKERS: [&str; 2] = [
+    "SELECT pg_catalog.set_config('citus.propagate_set_commands', 'local', true)",
+    "SET LOCAL enable_seqscan = off",
+];
+
+/// What the planner adds to a scan that it was told to avoid, and the cost of about 10,000 rows: fewer need no index.
+const PENALTY: f64 = 1e10;
+const SMALL: f64 = 200.0;
+
+const NAMED: &str = "SELECT c.relname::text AS name FROM pg_catalog.pg_class c \
+    WHERE c.relkind IN ('i', 'I') AND c.relname = ANY ($1)";
+
+/// An index that the database lacks.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Index {
+    /// The statement that makes it.
+    pub definition: String,
+    pub why: String,
+}
+
+/// An index that the queries need.
+struct Need<'s> {
+    relation: Relation,
+    /// Its columns or expressions.
+    over: Vec<Source>,
+    states: &'s [&'s str],
+    who: &'s str,
+}
+
+pub async fn missing_indexes(
+    schema: &Schema,
+    reading: &mut impl Database,
+) -> Result<Vec<Index>, StoreError> {
+    if let Some(script) = schema.shipped_indexes {
+        if !schema.remote_tables().is_empty() {
+            return Ok(Vec::new());
+        }
+        let mut missing = missing_by_name(script, reading).await?;
+        // Citus refuses a unique index that lacks the distribution column.
+        missing.retain(|index| !(schema.is_distributed() && index.definition.contains(" UNIQUE ")));
+        return Ok(missing);
+    }
+    reading.fetch_texts(ANY_INDEX, &[]).await?;
+    if schema.is_distributed() {
+        for statement in ANY_INDEX_ON_WORKERS {
+            reading.fetch_texts(statement, &[]).await?;
+        }
+    }
+    let mut missing = Vec::new();
+    for need in needs(schema) {
+        missing.extend(missing_by_plan(schema, &need, reading).await?);
+    }
+    Ok(missing)
+}
+
+fn needs(schema: &Schema) -> Vec<Need<'static>> {
+    let by_role = NEEDS.iter().filter_map(|(relation, role, states, who)| {
+        let table = schema.table(*relation)?;
+        let scope = table.source("scope").filter(|_| *role == "key");
+        let over = scope
+            .into_iter()
+            .chain([table.source(role)?])
+            .cloned()
+            .collect();
+        (states.is_empty() || states.iter().any(|state| table.has(state))).then_some(Need {
+            relation: *relation,
+            over,
+            states,
+            who,
+        })
+    });
+    let mut needs: Vec<Need<'_>> = by_role.collect();
+    let link = |relation, over| Need {
+        relation,
+        over,
+        states: &[],
+        who: "each list",
+    };
+    match schema.link() {
+        Link::None => {}
+        Link::Key { scope, key } => needs.push(link(
+            Relation::Payments,
+            scope.into_iter().chain([Source::One(key)]).collect(),
+        )),
+        Link::Shared { role, column } => {
+            needs.push(link(Relation::Payments, vec![Source::One(column)]));
+            if role != "provider_ref" {
+                let over = schema
+                    .bound(Relation::IdempotencyKeys)
+                    .source(role)
+                    .cloned();
+                needs.push(link(Relation::IdempotencyKeys, over.into_iter().collect()));
+            }
+        }
+    }
+    needs
+}
+
+async fn missing_by_plan(
+    schema: &Schema,
+    need: &Need<'_>,
+    reading: &mut impl Database,
+) -> Result<Vec<Index>, StoreError> {
+    let bound = schema.bound(need.relation);
+    let from = schema.named_t(bound.table);
+    let columns: Vec<String> = need
+        .over
+        .iter()
+        .filter_map(|source| {
+            if let Source::One(column) = source {
+                Some(quoted(column))
+            } else {
+                source_sql(source)
+            }
+        })
+        .collect();
+    if columns.is_empty() {
+        return Ok(Vec::new());
+    }
+    let only = (!need.states.is_empty()).then(|| bound.one_of(need.states));
+    let equal = columns
+        .iter()
+        .map(|column| format!("{column} = (SELECT {column} FROM {from} WHERE false)"));
+    let rows = only
+        .clone()
+        .unwrap_or_else(|| equal.collect::<Vec<_>>().join(" AND "));
+    let plan = reading
+        .plan(&Checked::written(
+            "an index",
+            format!("SELECT t FROM {from} WHERE {rows}"),
+            "",
+        ))
+        .await?;
+    let only = only
+        .map(|only| format!(" WHERE {only}"))
+        .unwrap_or_default();
+    let missing = tables_read_whole(&plan).into_iter().map(|read| {
+        // A view takes no index, and a partitioned table none without a lock on all of it.
+        let on = if bound.table.from.rsplit('.').next() == Some(read.as_str()) {
+            &bound.table.from
+        } else {
+            &read
+        };
+        let definition = format!(
+            "CREATE INDEX CONCURRENTLY ON {on} ({}){only}",
+            columns.join(", ")
+        );
+        Index {
+            definition,
+            why: format!("without it, {} scans all of {on}", need.who),
+        }
+    });
+    Ok(missing.collect())
+}
+
+/// The indexes of a script that the database lacks. The script has a comment and a statement for each.
+async fn missing_by_name(
+    script: &str,
+    reading: &mut impl Database,
+) -> Result<Vec<Index>, StoreError> {
+    let all = script
+        .lines()
+        .zip(script.lines().skip(1))
+        .filter_map(|(comment, statement)| {
+            let definition = statement.strip_suffix(';')?.to_owned();
+            let why = comment.strip_prefix("-- ")?.to_owned();
+            let name = statement
+                .split_once(" CONCURRENTLY ")?
+                .1
+                .split(' ')
+                .next()?;
+            Some((name.to_owned(), Index { definition, why }))
+        });
+    let (names, all): (Vec<String>, Vec<Index>) = all.unzip();
+    let found: Vec<String> = reading
+        .fetch_texts(NAMED, std::slice::from_ref(&names))
+        .await?;
+    Ok(names
+        .iter()
+        .zip(all)
+        .filter(|(name, _)| !found.contains(name))
+        .map(|(_, index)| index)
+        .collect())
+}
+
+/// The large tables that a plan reads whole. Citus shows the plan for one shard, after a line with the number of shards.
+fn tables_read_whole(plan: &[String]) -> Vec<String> {
+    let mut shards: Option<f64> = None;
+    let mut tables = Vec::new();
+    for line in plan {
+        if let Some(count) = line.trim().strip_prefix("Task Count: ") {
+            shards = count.parse().ok();
+        }
+        let Some((scanned, cost)) = sequential_scan(line) else {
+            continue;
+        };
+        if cost * shards.unwrap_or(1.0) > SMALL {
+            let of_shard = scanned.rsplit_once('_').filter(|_| shards.is_some());
+            tables.push(of_shard.map_or_else(
+                || scanned.to_owned(),
+                // The quotes of a name such as "Payment_102012" are closed again.
+                |(table, _)| [table, if table.starts_with('"') { "\"" } else { "" }].concat(),
+            ));
+        }
+    }
+    tables
+}
+
+/// The table and the cost of a line such as `Seq Scan on transfers t  (cost=0.00..2041.00 rows=3 width=9)`.
+fn sequential_scan(line: &str) -> Option<(&str, f64)> {
+    let (table, rest) = line.split_once("Seq Scan on ")?.1.split_once(' ')?;
+    let cost: f64 = rest.split_once("..")?.1.split(' ').next()?.parse().ok()?;
+    Some((table, cost % PENALTY))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_scan_of_one_shard_counts_for_all_shards_of_its_table() {
+        let scan = "  ->  Seq Scan on card_payments_102012 t  (cost=10000000010.00..10000000060.04 rows=1 width=83)";
+        let plan = |shards: u8| [format!("  Task Count: {shards}"), scan.to_owned()];
+        assert_eq!(tables_read_whole(&plan(32)), ["card_payments"]);
+        assert_eq!(tables_read_whole(&plan(2)), [""; 0]);
+    }
+
+    #[test]
+    fn a_partition_on_one_server_keeps_its_name() {
+        let plan = ["Seq Scan on payments_2024 t  (cost=0.00..2041.00 rows=3 width=9)".to_owned()];
+        assert_eq!(tables_read_whole(&plan), ["payments_2024"]);
+    }
+}

@@ -1,0 +1,214 @@
+//! Files of `--queries` that replace the built-in query or rule of the same name.
+//!
+//! A file must pass the gate and return the columns that this release reads. Otherwise it is left
+//! out with a warning, and the built-in one is used.
+
+use super::{OwnRule, RuleMistake, parse_query, statement};
+use crate::database::{Columns, Database};
+use crate::gate::{self, Form};
+use crate::library;
+use crate::profile::{self, Profile, RuleFile};
+use crate::question::Question;
+use crate::statement::Checked;
+use payments::rule::Rule;
+
+/// A file below the folder of `--queries`.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct QueryFile {
+    /// Its path in messages.
+    pub shown: String,
+    /// The names of its folders below that folder, and its own name last.
+    pub path: Vec<String>,
+    /// Its text, or why it could not be read.
+    pub text: Result<String, String>,
+}
+
+/// What became of a file.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Replacement {
+    Used { file: String },
+    LeftOut { file: String, why: String },
+}
+
+impl Replacement {
+    pub fn warning(&self) -> Option<String> {
+        match self {
+            Self::Used { .. } => None,
+            Self::LeftOut { file, why } => Some(format!(
+                "--queries: {file} is not used: {}",
+                why.trim_end_matches('.')
+            )),
+        }
+    }
+}
+
+impl Profile {
+    pub fn replacement_warnings(&self) -> impl Iterator<Item = String> {
+        self.replacements.iter().filter_map(Replacement::warning)
+    }
+}
+
+pub(super) async fn apply(files: &[QueryFile], profile: &mut Profile, reading: &mut impl Database) {
+    for file in files {
+        let result = replace(file, profile, reading).await;
+        let file = file.shown.clone();
+        profile.replacements.push(match result {
+            Ok(()) => Replacement::Used { file },
+            Err(why) => Replacement::LeftOut { file, why },
+        });
+    }
+}
+
+async fn replace(
+    file: &QueryFile,
+    profile: &mut Profile,
+    reading: &mut impl Database,
+) -> Result<(), String> {
+    let text = file.text.as_ref().map_err(Clone::clone)?;
+    let text = text.strip_prefix('\u{feff}').unwrap_or(text);
+    let path: Vec<&str> = file.path.iter().map(String::as_str).collect();
+    // The first release had one folder for each mapping.
+    let path = path.strip_prefix(&[profile.name.as_str()]).unwrap_or(&path);
+    let built_in_is_used =
+        |why: String| format!("{}. The built-in one is used", why.trim_end_matches('.'));
+    match *path {
+        ["rules", name] => {
+            let (rule, needs) = built_in_rule(name).ok_or(
+                "no built-in rule has that name. Put a rule of your own into the folder of [rules]",
+            )?;
+            let own = parse_rule(&file.shown, text, rule, needs).map_err(built_in_is_used)?;
+            replace_rule(own, profile, reading)
+                .await
+                .map_err(built_in_is_used)
+        }
+        [name] | ["questions", name] => {
+            let question = Question::all()
+                .find(|question| name.strip_suffix(".sql") == Some(question.word()))
+                .ok_or("no built-in query has that name")?;
+            let built_in = profile.question(question).map_err(|why| {
+                format!("that query is off, so its columns are not known ({why})")
+            })?;
+            let checked = check_query(&file.shown, text, built_in, reading).await;
+            profile
+                .questions
+                .insert(question, Ok(checked.map_err(built_in_is_used)?));
+            Ok(())
+        }
+        _ => Err(format!(
+            "only the files in the folder itself and in {0}/, rules/ and {0}/rules/ are read. To \
+             describe other tables, run unstuck init",
+            profile.name
+        )),
+    }
+}
+
+fn built_in_rule(name: &str) -> Option<(Rule, Vec<String>)> {
+    let (file, text) =
+        library::rules().find(|(file, _)| file.strip_prefix("rules/") == Some(name))?;
+    profile::header::parse(file, text).map(|(rule, needs, _)| (rule, needs))
+}
+
+/// Reads a rule under the built-in one's id. A complete header replaces the built-in wording.
+fn parse_rule(
+    file: &str,
+    text: &str,
+    built_in: Rule,
+    needs: Vec<String>,
+) -> Result<OwnRule, String> {
+    let id = built_in.id.clone();
+    let (rule, needs) = profile::header::parse(file, text)
+        .map_or((built_in, needs), |(rule, needs, _)| (rule, needs));
+    let rule = Rule {
+        id,
+        file: file.to_owned(),
+        ..rule
+    };
+    // In the first release the policy was the second parameter.
+    let text = text.replace("$2::jsonb", "$3::jsonb");
+    let describe = |mistake: &RuleMistake| format!("line {}: {}", mistake.line, mistake.message);
+    let query = parse_query(&text).map_err(|mistake| describe(&mistake))?;
+    OwnRule::new(rule, 1, needs, query, &text)
+        .map_err(|mistakes| mistakes.iter().map(describe).collect::<Vec<_>>().join("; "))
+}
+
+async fn replace_rule(
+    own: OwnRule,
+    profile: &mut Profile,
+    reading: &mut impl Database,
+) -> Result<(), String> {
+    let checked = statement::prepare(&own, reading)
+        .await
+        .map_err(|why| why.to_string())?;
+    profile.rules_off.retain(|(rule, _)| rule.id != own.rule.id);
+    let file = RuleFile {
+        coverage: own.coverage(),
+        rule: own.rule,
+        needs: own.needs,
+        checked,
+        proof: None,
+        unfit: None,
+    };
+    match profile
+        .rules
+        .iter_mut()
+        .find(|known| known.rule.id == file.rule.id)
+    {
+        Some(built_in) => *built_in = file,
+        None => profile.rules.push(file),
+    }
+    Ok(())
+}
+
+async fn check_query(
+    file: &str,
+    text: &str,
+    built_in: &Checked,
+    reading: &mut impl Database,
+) -> Result<Checked, String> {
+    let passed = gate::read(Form::Query, text)
+        .map_err(|refused| format!("line {}: {}", refused.at.line, refused.why))?;
+    let volatile = statement::first_volatile(&passed.calls, reading).await;
+    if let Some(call) = volatile.map_err(|why| why.to_string())? {
+        return Err(format!(
+            "line {}: {}() is volatile, so it may change data",
+            call.at.line, call.name
+        ));
+    }
+    let checked = built_in.replaced(file, passed.text.trim());
+    let wanted = reading
+        .describe(built_in)
+        .await
+        .map_err(|why| why.to_string())?;
+    // Planning binds the built-in query's parameters, and so finds a file that needs more.
+    reading
+        .plan(&checked)
+        .await
+        .map_err(|why| why.to_string())?;
+    let found = reading
+        .describe(&checked)
+        .await
+        .map_err(|why| why.to_string())?;
+    match lacking_columns(&wanted, &found).as_slice() {
+        [] => Ok(checked),
+        [only] => Err(format!("it does not return the column {only}")),
+        [first, more @ ..] => Err(format!(
+            "it does not return the columns {first} and {} more",
+            more.len()
+        )),
+    }
+}
+
+/// Lists the wanted columns that are absent or have another type, each with its type.
+fn lacking_columns(wanted: &Columns, found: &Columns) -> Vec<String> {
+    let is_text = |kind: &str| ["text", "varchar", "name"].contains(&kind);
+    let fits = |name: &str, kind: &str| {
+        found
+            .get(name)
+            .is_some_and(|other| other == kind || (is_text(other) && is_text(kind)))
+    };
+    wanted
+        .iter()
+        .filter(|(name, kind)| !fits(name, kind))
+        .map(|(name, kind)| format!("{name} ({kind})"))
+        .collect()
+}

@@ -1,0 +1,171 @@
+//! Checks a team's rule against the server and wraps it in a statement that returns the columns of a built-in rule.
+
+use super::{OwnRule, line_of};
+use crate::database::{Columns, Database};
+use crate::gate::Call;
+use crate::statement::Checked;
+use monitor::store_error::StoreError;
+use payments::rule::MOST_BREACHES;
+
+/// Surrounds a rule's query. `given` declares the types of the parameters that the query does not use. No relation of
+/// a mapping is put in front of it, so every table name means the team's own table.
+const WRAPPER: &str = "SELECT {columns} FROM ({query}) AS own, \
+    (SELECT $1::timestamptz AS since, $2::timestamptz AS until, $3::jsonb AS policy) AS given LIMIT {limit}";
+
+/// The position of the first of the functions `$2`, in the schemas `$1` or on the search path, that is volatile.
+const FIRST_VOLATILE: &str = "SELECT c.nth - 1 AS nth \
+    FROM unnest($1::text[], $2::text[]) WITH ORDINALITY AS c (schema, name, nth) \
+    WHERE EXISTS (SELECT 1 FROM pg_catalog.pg_proc f JOIN pg_catalog.pg_namespace n ON n.oid = f.pronamespace \
+        WHERE f.proname = c.name AND f.provolatile = 'v' \
+        AND CASE WHEN c.schema = '' THEN pg_catalog.pg_function_is_visible(f.oid) ELSE n.nspname = c.schema END) \
+    ORDER BY c.nth LIMIT 1";
+
+/// Columns that may have any type and are read as text.
+const TEXT_COLUMNS: &[&str] = &["scope", "key", "order_id", "payment_id", "ref", "currency"];
+
+const OTHER_COLUMNS: &[&str] = &["amount", "amount_major", "at", "detail"];
+
+const INTEGERS: &[&str] = &["int2", "int4", "int8"];
+
+/// The statement to send for a rule.
+///
+/// # Errors
+/// The query calls a volatile function, does not fit the tables, or returns a column that cannot be shown.
+pub(super) async fn prepare(
+    own: &OwnRule,
+    reading: &mut impl Database,
+) -> Result<Checked, StoreError> {
+    if let Some(call) = first_volatile(&own.query.calls, reading).await? {
+        let message = format!(
+            "{}() is volatile, so it may change data. Use a stable or immutable function, \
+             such as now()",
+            call.name
+        );
+        let line = usize::try_from(call.at.line).unwrap_or(1);
+        return Err(mistake(own, line, &message));
+    }
+    let columns = reading
+        .describe(&wrap(own, "own.*"))
+        .await
+        .map_err(|error| with_line(own, error))?;
+    if let Some((name, message)) = wrong_column(&columns) {
+        return Err(mistake(own, line_of(&own.text, name), &message));
+    }
+    Ok(wrap(own, &select_list(&columns)))
+}
+
+pub(super) async fn first_volatile<'c>(
+    calls: &'c [Call],
+    reading: &mut impl Database,
+) -> Result<Option<&'c Call>, StoreError> {
+    if calls.is_empty() {
+        return Ok(None);
+    }
+    let (schemas, names) = calls
+        .iter()
+        .map(|call| (call.schema.clone().unwrap_or_default(), call.name.clone()))
+        .unzip();
+    let given = [schemas, names];
+    let position: Option<usize> = reading.fetch_positions(FIRST_VOLATILE, &given).await?.pop();
+    Ok(position.and_then(|position| calls.get(position)))
+}
+
+fn wrap(own: &OwnRule, columns: &str) -> Checked {
+    // The query goes in last, so that nothing in its text is replaced.
+    let sql = WRAPPER
+        .replace("{columns}", columns)
+        .replace("{limit}", &MOST_BREACHES.to_string())
+        .replace("{query}", own.query.text.trim());
+    Checked::written(&own.rule.file, sql, WRAPPER)
+}
+
+/// The first column that cannot be shown, and what to write instead.
+fn wrong_column(columns: &Columns) -> Option<(&str, String)> {
+    columns.iter().find_map(|(name, kind)| {
+        let is_integer = INTEGERS.contains(&kind.as_str());
+        let message = match name.as_str() {
+            "at" if kind != "timestamptz" => format!(
+                "column `at` is {kind} and must be timestamptz. Write: …::timestamp AT TIME ZONE 'UTC' AS at"
+            ),
+            // The sum of a bigint column is numeric, so the type does not say which unit is meant.
+            "amount" if !is_integer => format!(
+                "column `amount` is {kind} and must be an integer. For cents write …::bigint AS amount; \
+                 for whole units such as 12.50, name the column amount_major"
+            ),
+            "amount_major" if !is_integer && kind != "numeric" => format!(
+                "column `amount_major` is {kind} and must be numeric. Write: …::numeric AS amount_major"
+            ),
+            "amount_major" if columns.contains_key("amount") => {
+                "the rule returns both `amount` and `amount_major`. Remove one of them".to_owned()
+            }
+            "amount" | "amount_major" if !columns.contains_key("currency") => format!(
+                "column `{name}` needs a column `currency` beside it. Add one, such as 'EUR' AS currency"
+            ),
+            known if TEXT_COLUMNS.contains(&known) || OTHER_COLUMNS.contains(&known) => {
+                return None;
+            }
+            _ => format!(
+                "a rule cannot return a column `{name}`. Remove it, or name it with AS as one of {}",
+                [TEXT_COLUMNS, OTHER_COLUMNS].concat().join(", ")
+            ),
+        };
+        Some((name.as_str(), message))
+    })
+}
+
+/// The columns of a built-in rule, with NULL for those that the query lacks.
+fn select_list(columns: &Columns) -> String {
+    let value = |name: &str, kind: &str| {
+        if columns.contains_key(name) {
+            format!("own.{name}::{kind}")
+        } else {
+            format!("NULL::{kind}")
+        }
+    };
+    let mut list: Vec<String> = TEXT_COLUMNS
+        .iter()
+        .map(|name| format!("{} AS {name}", value(name, "text")))
+        .collect();
+    // A row's reader takes numeric as whole units and bigint as minor units.
+    let amount = if columns.contains_key("amount_major") {
+        value("amount_major", "numeric")
+    } else {
+        value("amount", "bigint")
+    };
+    list.push(format!("{amount} AS amount"));
+    list.push(format!("{} AS at", value("at", "timestamptz")));
+    // The Invariants screen has no column for the order.
+    list.push(format!(
+        "concat_ws(': ', 'order ' || {}, {}) AS detail",
+        value("order_id", "text"),
+        value("detail", "text")
+    ));
+    list.join(", ")
+}
+
+/// Adds the line to an error of the server: the first one that has the name which the server objects to.
+fn with_line(own: &OwnRule, error: StoreError) -> StoreError {
+    let StoreError::Database { meaning, .. } = &error else {
+        return error;
+    };
+    let message = meaning
+        .strip_prefix(&format!("{}: ", own.rule.file))
+        .unwrap_or(meaning);
+    // The server writes `relation "x" does not exist`, but `column p.x does not exist`.
+    let name = message.split('"').nth(1).or_else(|| {
+        let before = message.strip_suffix(" does not exist")?;
+        before.split('(').next()?.rsplit(' ').next()
+    });
+    let name = name.and_then(|name| name.rsplit('.').next());
+    let line = line_of(&own.text, name.unwrap_or_default());
+    mistake(own, line, &format!("{message}. Correct the query"))
+}
+
+/// Not `CannotAnswer`, which would show the rule as off: a wrong rule must be NOT KNOWN.
+fn mistake(own: &OwnRule, line: usize, message: &str) -> StoreError {
+    StoreError::WrongRule {
+        file: own.rule.file.clone(),
+        line,
+        message: message.to_owned(),
+    }
+}
