@@ -1,4 +1,4 @@
-//! The command line: one file per subcommand, and the configuration they share.
+//! The command line: one file per subcommand, and the connections they share.
 //!
 //! [`run`] is the program's entry point. It parses the arguments, starts the command and returns
 //! the exit code.
@@ -6,7 +6,7 @@
 pub mod args;
 pub mod audit;
 pub mod check;
-pub mod config;
+pub mod connect;
 pub mod console;
 pub mod doctor;
 pub mod findings;
@@ -21,7 +21,7 @@ pub mod reconcile;
 pub mod replay;
 mod report;
 pub mod resume;
-pub mod settings;
+pub mod several;
 pub mod show;
 pub mod triage;
 
@@ -39,10 +39,10 @@ use args::{
 };
 use config::ConfigInputs;
 use config::schema::Document;
+use config::settings::Settings;
 use out::{CommandResult, ExitCode, Failure, Out};
 use payments::time::stamp;
 use pgconnect::Variable;
-use settings::Settings;
 
 /// The console for stuck payments: it monitors them, looks them up at the provider and resumes
 /// them. It cannot delete a record.
@@ -242,7 +242,11 @@ async fn command(cli: &Cli, out: &mut Out<'_>) -> CommandResult {
             if let Some(folder) = &common.queries {
                 config.rules.replacements = query_files::read(folder)?;
             }
-            Ok(Settings::resolve_all(common, &config, variable)?)
+            Ok(Settings::resolve_all(
+                &common.overrides(),
+                &config,
+                variable,
+            )?)
         })
         .inspect_err(|_| {
             // Monitoring reads one line from stdout whatever went wrong. The full list of errors

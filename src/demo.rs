@@ -13,10 +13,10 @@ use std::time::Duration;
 use crate::cli::args::{Common, DemoArgs, ProviderKind};
 use crate::cli::console::{can_record, film_file};
 use crate::cli::out::{CommandResult, ExitCode, Failure, Out};
-use crate::cli::settings;
 use crate::shell::film::FilmFile;
 use crate::shell::open::Console;
 use crate::shell::{open, terminal};
+use config::settings;
 use console::ui::Look;
 use console::world::lesson::Practice;
 use console::world::team::Team;
@@ -73,7 +73,7 @@ pub async fn run(
             .or(args.incident.as_deref())
             .unwrap_or(FIRST),
     )?;
-    let look = settings::look(common, None, variable)?;
+    let look = settings::look(&common.overrides(), None, variable)?;
     let record = common.record.as_deref();
     can_record(record)?;
     let terminal = std::io::stdout().is_terminal() && !terminal::is_dumb();

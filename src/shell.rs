@@ -3,7 +3,6 @@
 //! It holds no rule about payments. It passes the console's effects to the engine, and returns the
 //! results as messages.
 
-pub mod account;
 pub mod act;
 pub mod export;
 #[cfg(debug_assertions)]

@@ -2,7 +2,6 @@
 
 mod args;
 mod candidates;
-mod config;
 mod configuration;
 mod database;
 mod first_release;
@@ -12,7 +11,6 @@ mod privileges;
 mod reconcile;
 mod replay;
 mod responses;
-mod settings;
 mod triage;
 mod typed;
 mod usage;

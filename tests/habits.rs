@@ -1,5 +1,6 @@
 //! What people expect of a console: completion, history, filters, exports, their own keys, links and runbooks.
 
+use config::{Config, ConfigInputs};
 use console::keys::key::{Chord, every_key};
 use console::place::{Place, ScreenId};
 use console::tab::{Name, Screen};
@@ -13,7 +14,6 @@ use payments::ids::{RecordId, Version};
 use payments::record::RecoveryPoint;
 use payments::time::{Now, Seconds};
 use ratatui::layout::Rect;
-use unstuck::cli::config::{self, Config, ConfigInputs};
 
 use crate::support::console::Console;
 use crate::support::desk::Desk;

@@ -5,6 +5,7 @@ use std::path::PathBuf;
 
 use clap::{Args, Subcommand, ValueEnum};
 
+use config::settings::Overrides;
 use guard::chain::Head;
 use payments::environment::EnvironmentKind;
 use payments::ids::{EvidenceId, LogId};
@@ -48,6 +49,19 @@ pub struct Common {
     /// Append diagnostic messages to this file
     #[arg(long, visible_alias = "log-file", value_name = "FILE", global = true)]
     pub log: Option<PathBuf>,
+}
+
+impl Common {
+    /// Returns the options that take precedence over the configuration.
+    pub fn overrides(&self) -> Overrides {
+        Overrides {
+            environment: self.environment.clone(),
+            act: self.act,
+            ascii: self.ascii,
+            theme: self.theme.clone(),
+            poll: self.poll,
+        }
+    }
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Args)]

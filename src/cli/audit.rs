@@ -12,8 +12,9 @@ mod verify;
 
 use super::args::{self, AuditArgs, AuditCommand};
 use super::out::{CommandResult, Failure, Out};
-use super::settings::{Settings, connect};
 use super::stamp;
+use crate::cli::connect;
+use config::settings::Settings;
 use guard::chain::{Head, Open, Walk, Walked};
 use guard::server::ServerFacts;
 use monitor::store_error::StoreError;

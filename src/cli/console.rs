@@ -5,9 +5,10 @@ use std::path::Path;
 
 use super::check;
 use super::out::{CommandResult, ExitCode, Failure, Out};
-use super::settings::{Settings, connect};
+use crate::cli::connect;
 use crate::shell::film::{CannotRecord, FilmFile};
 use crate::shell::{open, terminal};
+use config::settings::Settings;
 use console::world::Acting;
 use console::world::team::Seat;
 use engine::live::Cadence;

@@ -8,7 +8,8 @@ mod responses;
 mod rules;
 
 use super::out::{ExitCode, Out};
-use super::settings::{OPERATOR, Settings, connect};
+use crate::cli::connect;
+use config::settings::{OPERATOR, Settings};
 use console::world::Acting;
 use engine::clock;
 use mapping::own_rules::Replacement;

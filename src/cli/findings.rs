@@ -7,8 +7,9 @@ use serde_json::{Value, json};
 
 use super::check::summary_json;
 use super::out::{CommandResult, ExitCode, Failure, Out};
-use super::settings::{Settings, connect};
+use crate::cli::connect;
 use crate::shell::open::Console;
+use config::settings::Settings;
 use console::world::Acting;
 use engine::live::Cadence;
 use engine::observer::Depth;

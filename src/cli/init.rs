@@ -16,10 +16,11 @@ mod write;
 use std::path::PathBuf;
 
 use super::args::{Common, InitArgs};
-use super::config::{self, ConfigInputs};
 use super::out::{CommandResult, ExitCode, Failure, Out};
-use super::settings::{Settings, connect};
+use crate::cli::connect;
 use ask::Answers;
+use config::ConfigInputs;
+use config::settings::Settings;
 use mapping::Source;
 use monitor::snapshot::Signal;
 use payments::environment::Environment;
@@ -153,7 +154,8 @@ pub async fn run(
     let mut next_step = None;
     if draft.environments.is_empty() {
         let mode = learned.mode.filter(|_| draft.policy.mode.is_none());
-        let installed = installed_environment(&Settings::resolve(common, draft, variable)?).await;
+        let installed =
+            installed_environment(&Settings::resolve(&common.overrides(), draft, variable)?).await;
         let environment = installed.unwrap_or_else(|| {
             let mut proposed = environment::propose(learned.mode);
             if let Some(answers) = &mut answers {
@@ -174,7 +176,12 @@ pub async fn run(
         out.block(&text);
         return Ok(ExitCode::Ok);
     }
-    if let Err(why) = right_now(&Settings::resolve(common, config, variable)?, out).await {
+    if let Err(why) = right_now(
+        &Settings::resolve(&common.overrides(), config, variable)?,
+        out,
+    )
+    .await
+    {
         out.line(&format!(
             "The open payments could not be counted, so the time that one database poll \
              takes was not measured: {why}"

@@ -7,9 +7,10 @@
 use secrecy::SecretString;
 
 use super::args::{Common, InstallArgs};
-use super::config::{self, ConfigInputs};
 use super::out::{CommandResult, ExitCode, Failure, Out};
-use super::settings::Settings;
+use config::ConfigInputs;
+use config::settings::Overrides;
+use config::settings::Settings;
 use mapping::{Mapping, built_in};
 use monitor::store_error::StoreError;
 use payments::environment::{Environment, EnvironmentKind};
@@ -83,9 +84,9 @@ fn mapping(common: &Common, variable: Variable<'_>) -> Result<Option<Mapping>, F
         .clone()
         .filter(|_| !config.environments.is_empty());
     Ok(Settings::resolve(
-        &Common {
+        &Overrides {
             environment: named,
-            ..common.clone()
+            ..common.overrides()
         },
         config,
         variable,
@@ -187,7 +188,7 @@ async fn apply(
 /// Validates the environment's name, which operators type in confirmation phrases.
 fn named(name: Option<&String>) -> Result<&str, InstallError> {
     name.map(String::as_str)
-        .filter(|name| super::config::is_environment_name(name))
+        .filter(|name| config::is_environment_name(name))
         .ok_or(InstallError::NoName)
 }
 

@@ -7,7 +7,8 @@ use serde_json::{Value, json};
 
 use super::out::{CommandResult, ExitCode, Failure, Out};
 use super::resume::{ADOPT, ADOPT_EXPLAINED};
-use super::settings::{Settings, connect};
+use crate::cli::connect;
+use config::settings::Settings;
 use engine::observer::{Depth, Observer};
 use guard::action::next_word;
 use guard::approval::{ResumeState, WAITING_FOR_SERVICE};

@@ -3,9 +3,10 @@
 use std::io;
 use std::path::Path;
 
-use super::config::text_of;
 use super::out::{Failure, Out};
-use super::settings::{Settings, connect};
+use crate::cli::connect;
+use config::settings::Settings;
+use config::text_of;
 use mapping::own_rules::{QueryFile, Replacement};
 
 /// The most files that the folder may have.

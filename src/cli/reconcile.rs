@@ -7,7 +7,8 @@ mod withdraw;
 
 use super::args::ReconcileArgs;
 use super::out::{CommandResult, ExitCode, Failure, Out};
-use super::settings::{Settings, connect};
+use crate::cli::connect;
+use config::settings::Settings;
 use load::{Loader, NotLoaded};
 use payments::ids::ProviderName;
 use settlement::error::BadReport;

@@ -6,9 +6,9 @@ use std::path::Path;
 
 use super::args::Common;
 use super::out::{CommandResult, ExitCode, Failure, Out};
-use super::settings;
 use crate::shell::film::{self, CannotPlay, Film, Recording};
 use crate::shell::replay;
+use config::settings;
 use console::ui::Look;
 use pgconnect::Variable;
 
@@ -19,7 +19,7 @@ pub async fn run(
     variable: Variable<'_>,
     out: &mut Out<'_>,
 ) -> CommandResult {
-    let look = settings::look(common, None, variable)?;
+    let look = settings::look(&common.overrides(), None, variable)?;
     let recording = film::load(file).map_err(|refused| match refused {
         CannotPlay::Unreadable { .. } | CannotPlay::NoFile(_) => {
             Failure::not_known(refused.to_string())

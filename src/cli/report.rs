@@ -6,8 +6,9 @@ use clap::Args;
 
 use super::args::values::{Since, since};
 use super::out::{CommandResult, ExitCode, Failure, Out};
-use super::settings::{Settings, connect};
+use crate::cli::connect;
 use crate::shell::report;
+use config::settings::Settings;
 use engine::live::Cadence;
 use engine::observer::Depth;
 use engine::report::{DEFAULT_PERIOD, Subject, gather};

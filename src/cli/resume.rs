@@ -13,8 +13,9 @@ use std::sync::Arc;
 use clap::{ArgGroup, Args};
 
 use super::out::{CommandResult, Failure, Out};
-use super::settings::{Settings, connect};
+use crate::cli::connect;
 use approve::Requests;
+use config::settings::Settings;
 use engine::session::Session;
 use guard::saved_plan::PlanId;
 use payments::ids::OrderId;

@@ -7,10 +7,11 @@ use serde_json::{Value, json};
 
 use super::args::ShowArgs;
 use super::out::{CommandResult, Failure, Out};
-use super::settings::several::{self, Found, Place};
-use super::settings::{Settings, connect};
+use crate::cli::connect;
+use crate::cli::several::{self, Found, Place};
 use ::guard::record_facts::RecordFacts;
 use ::guard::{action, plan};
+use config::settings::Settings;
 use engine::inquiry::Inquiry;
 use monitor::store_error::StoreError;
 use payments::ids::RecordId;

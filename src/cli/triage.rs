@@ -15,8 +15,7 @@ use triage::reply::Languages;
 
 use super::args::{self, TriageArgs};
 use super::out::{CommandResult, ExitCode, Failure, Out};
-use super::settings::Settings;
-use super::settings::several::{self, Found, Place};
+use crate::cli::several::{self, Found, Place};
 use crate::shell::export;
 use ::triage::candidates::Candidate;
 use ::triage::case::Case;
@@ -25,6 +24,7 @@ use ::triage::lanes::Lanes;
 use ::triage::page::{self, svg::svg};
 use ::triage::reply::{Language, customer};
 use ::triage::verdict::{self, Cause, Confidence, OrderAnswer, Triage, Verdict};
+use config::settings::Settings;
 use find::Refused;
 use gather::Search;
 use pgconnect::Variable;

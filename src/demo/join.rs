@@ -8,7 +8,7 @@ use super::Seat;
 use crate::cli::args::Common;
 use crate::cli::console::{can_record, film_file};
 use crate::cli::out::{CommandResult, ExitCode, Failure};
-use crate::cli::settings;
+use config::settings;
 use console::world::SecondOperator;
 use demo::world::JoinInfo;
 use payments::ids::Operator;
@@ -23,7 +23,7 @@ const SECOND: &str = "second";
 pub async fn run(directory: &Path, common: &Common, variable: Variable<'_>) -> CommandResult {
     let nobody = |why: String| Failure::finding(format!("Cannot join the demo: {why}."));
     let info = JoinInfo::find(directory).map_err(|why| nobody(why.to_string()))?;
-    let look = settings::look(common, None, variable)?;
+    let look = settings::look(&common.overrides(), None, variable)?;
     let record = common.record.as_deref();
     can_record(record)?;
     let operator = second(&info.first, variable);

@@ -2,6 +2,7 @@
 
 use std::path::Path;
 
+use config::ConfigError;
 use engine::clock;
 use engine::responses::Report;
 use monitor::snapshot::Snapshot;
@@ -12,7 +13,6 @@ use payments::time::{Instant, Seconds};
 use responses::split::Splitter;
 use responses::tally::Tally;
 use serde_json::{Value, json};
-use unstuck::cli::config::{self, ConfigError};
 
 use crate::support::command::Place;
 use crate::support::console::Console;

@@ -5,6 +5,7 @@ use console::place::{Place, ScreenId};
 use console::world::{Acting, SecondOperator, Setup};
 use std::path::Path;
 
+use config::settings::Settings;
 use console::effect::Effect;
 use console::model::Model;
 use console::update;
@@ -12,8 +13,6 @@ use engine::clock;
 use payments::ids::RecordId;
 use serde_json::{Value, json};
 use unstuck::cli::args::Common;
-use unstuck::cli::config;
-use unstuck::cli::settings::Settings;
 
 use crate::support::command;
 use crate::support::scene::{Console, Stuck};
@@ -265,7 +264,7 @@ async fn five_places_give_one_answer() {
         panic!("{file:?} is not needed")
     })
     .unwrap();
-    let settings = Settings::resolve(&Common::default(), config, &|_| None).unwrap();
+    let settings = Settings::resolve(&Common::default().overrides(), config, &|_| None).unwrap();
     let place = command::Place::new()
         .file("unstuck.toml", &text)
         .with("UNSTUCK_DATABASE_URL", &ground.url());

@@ -305,7 +305,7 @@ const GROUPS: &[(&str, &[Limit])] = &[
             (
                 "A configuration, adapter, rule or theme file.",
                 Size,
-                "src/cli/config/source.rs",
+                "crates/config/src/source.rs",
                 "LONGEST",
             ),
             (

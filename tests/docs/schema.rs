@@ -6,11 +6,11 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
+use config::schema::{Document, Fallback, Key, Shape};
+use config::{ConfigError, read};
 use declared::{Mistake, VALID_KEYS};
 use mapping::Kind;
 use regex::Regex;
-use unstuck::cli::config::schema::{Document, Fallback, Key, Shape};
-use unstuck::cli::config::{ConfigError, read};
 
 use super::settings::{Section, sections};
 
@@ -93,9 +93,9 @@ fn check_sections(check: impl Fn(Document, &Section<'_>) -> Vec<String>) {
     for (document, source) in [
         (
             Document::Configuration,
-            "src/cli/config/schema/ (start at configuration.rs)",
+            "crates/config/src/schema/ (start at configuration.rs)",
         ),
-        (Document::Adapter, "src/cli/config/schema/adapter.rs"),
+        (Document::Adapter, "crates/config/src/schema/adapter.rs"),
     ] {
         for section in sections(&document.keys()) {
             for problem in check(document, &section) {

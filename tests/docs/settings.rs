@@ -2,8 +2,8 @@
 
 use std::fmt::Write as _;
 
+use config::schema::{Document, Fallback, Key, Shape};
 use mapping::Kind;
-use unstuck::cli::config::schema::{Document, Fallback, Key, Shape};
 
 use super::pages::{generated, generated_file, page, table};
 use crate::support::command::Place;

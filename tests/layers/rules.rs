@@ -124,6 +124,7 @@ pub fn provider_only_reads(source: &Source) -> Vec<Broken> {
         "settlement",
         "pgconnect",
         "mapping",
+        "config",
         "unstuck",
     ];
     let mut broken = only_in(source, &rooms, &verbs, rule);

@@ -14,7 +14,6 @@ use payments::ids::{Operator, ProviderName, ProviderRef, RecordId};
 use payments::policy::Context;
 use payments::time::Now;
 use store::postgres::PgStore;
-use unstuck::cli::config;
 
 use super::store::{demo, policy};
 

@@ -6,7 +6,7 @@
 use super::Log;
 use super::args::DisputeArgs;
 use crate::cli::out::{CommandResult, ExitCode, Failure, Out};
-use crate::cli::settings::Settings;
+use config::settings::Settings;
 use console::world::Acting;
 use guard::approval;
 use guard::log::Outcome;

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::{CheckState, Finding};
-use crate::cli::settings::{Settings, SettingsError};
+use config::settings::{Settings, SettingsError};
 use guard::server::{DisabledReason, ServerFacts};
 use mapping::Index;
 use mapping::own_rules::Replacement;

@@ -1,8 +1,9 @@
 //! The lines of `unstuck doctor` about providers. Real requests test what each API key may read,
 //! and whether paid payments are found.
 
-use super::super::settings::{Settings, connect};
 use super::{CheckState, Finding};
+use crate::cli::connect;
+use config::settings::Settings;
 use engine::calibration::calibrate;
 use payments::calibration::{Calibration, CalibrationReport};
 use payments::ids::ProviderName;

@@ -4,7 +4,6 @@ use std::path::Path;
 
 use super::*;
 use crate::cli::args::Common;
-use crate::cli::config;
 use guard::server::{DisabledQuery, DisabledReason, ServerFacts};
 use monitor::store_error::StoreError;
 use payments::answer::Answer;
@@ -13,7 +12,7 @@ use payments::time::{Now, Seconds};
 
 fn settings(text: &str) -> Settings {
     let config = config::read(Path::new("unstuck.toml"), text, &|_| unreachable!()).unwrap();
-    Settings::resolve(&Common::default(), config, &|name| {
+    Settings::resolve(&Common::default().overrides(), config, &|name| {
         (name == "USER").then(|| "ada".to_owned())
     })
     .unwrap()

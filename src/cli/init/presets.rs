@@ -7,9 +7,10 @@ use std::path::PathBuf;
 use super::ask::Answers;
 use super::{NEW_FILE, environment, installed_environment, provider_section, right_now, write};
 use crate::cli::args::{Common, InitArgs};
-use crate::cli::config::{self, Config, ConfigInputs};
+use crate::cli::connect;
 use crate::cli::out::{Failure, Out};
-use crate::cli::settings::{Settings, connect};
+use config::settings::Settings;
+use config::{Config, ConfigInputs};
 use engine::calibration::calibrate;
 use file::{Preset, Resemblance};
 use payments::calibration::{Calibration, CalibrationReport};
@@ -302,7 +303,7 @@ impl<'a> Setup<'a> {
 
     fn settings(&self, text: &str) -> Result<Settings, Failure> {
         Ok(Settings::resolve(
-            self.common,
+            &self.common.overrides(),
             self.read(text)?,
             self.variable,
         )?)

@@ -5,8 +5,9 @@ use std::path::Path;
 use serde_json::json;
 
 use crate::cli::args::ReconcileArgs;
+use crate::cli::connect;
 use crate::cli::out::{CommandResult, ExitCode, Failure, Out};
-use crate::cli::settings::{Settings, connect};
+use config::settings::Settings;
 use console::world::Acting;
 use settlement::report::fingerprint;
 use store::settlement::{NotSettled, Settling, Withdrawal};

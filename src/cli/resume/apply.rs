@@ -4,7 +4,7 @@ use super::plan_files::PlanFiles;
 use super::report::Results;
 use super::{ResumeArgs, progress, watch};
 use crate::cli::out::{CommandResult, Failure, Out};
-use crate::cli::settings::Settings;
+use config::settings::Settings;
 use console::world::Acting;
 use engine::clock;
 use engine::group::Applying;

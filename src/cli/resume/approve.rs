@@ -8,7 +8,7 @@ use super::ResumeArgs;
 use super::progress::{self, FEW};
 use super::report::{self, Results};
 use crate::cli::out::{CommandResult, Failure, Out};
-use crate::cli::settings::Settings;
+use config::settings::Settings;
 use console::world::Acting;
 use engine::group::Approving;
 use engine::session::Session;

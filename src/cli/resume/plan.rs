@@ -8,7 +8,7 @@ use super::report::{self, Saved, Watched};
 use super::{progress, watch};
 use crate::cli::list::check_complete;
 use crate::cli::out::{CommandResult, ExitCode, Failure, Out};
-use crate::cli::settings::Settings;
+use config::settings::Settings;
 use console::world::Acting;
 use engine::clock;
 use engine::executor::EvidenceStorage;

@@ -6,8 +6,8 @@ use serde_json::{Value, json};
 
 use super::progress::FEW;
 use crate::cli::out::{ExitCode, Out};
-use crate::cli::settings::Settings;
 use crate::shell::report::money_json;
+use config::settings::Settings;
 use guard::approval::Need;
 use guard::saved_plan::{
     PlanId, Proposal, Review, Status, StepReport, StepResult, Subtotal, Summary,

@@ -5,9 +5,8 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::{Settings, SettingsError};
-use crate::cli::config;
 use crate::shell::open::Console;
+use config::settings::{Settings, SettingsError};
 use console::world::lesson::Practice;
 use console::world::{SecondOperator, Setup};
 use engine::changes::ChangeFeed;

@@ -6,8 +6,8 @@ use std::time::Duration;
 use futures_util::StreamExt as _;
 use futures_util::stream::FuturesUnordered;
 
-use super::Settings;
 use crate::cli::out::{ExitCode, Out};
+use config::settings::Settings;
 use engine::clock;
 
 /// Returns the timeout for slow databases once another one has a result: twice what that took, and

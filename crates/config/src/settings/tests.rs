@@ -2,15 +2,14 @@
 
 use std::path::Path;
 
+use crate::settings::{DATABASE_URL, Overrides, Settings, SettingsError, look};
+use crate::{Config, read};
 use console::world::Acting;
 use payments::evidence::Mode;
 use payments::text::glyphs::Charset;
-use unstuck::cli::args::Common;
-use unstuck::cli::config::{self, Config};
-use unstuck::cli::settings::{DATABASE_URL, Settings, SettingsError, look};
 
 fn config(text: &str) -> Config {
-    config::read(Path::new("unstuck.toml"), text, &|_| unreachable!()).unwrap()
+    read(Path::new("unstuck.toml"), text, &|_| unreachable!()).unwrap()
 }
 
 const TWO: &str = r#"
@@ -36,11 +35,11 @@ fn in_prod(name: &str) -> Option<String> {
 }
 
 fn resolve(asked: Option<&str>, text: &str) -> Result<Settings, SettingsError> {
-    let common = Common {
+    let overrides = Overrides {
         environment: asked.map(str::to_owned),
-        ..Common::default()
+        ..Overrides::default()
     };
-    Settings::resolve(&common, config(text), &in_prod)
+    Settings::resolve(&overrides, config(text), &in_prod)
 }
 
 #[test]
@@ -90,11 +89,11 @@ fn the_environment_is_never_guessed() {
 
 #[test]
 fn a_named_variable_has_no_stand_in() {
-    let common = Common {
+    let overrides = Overrides {
         environment: Some("prod".to_owned()),
-        ..Common::default()
+        ..Overrides::default()
     };
-    let settled = Settings::resolve(&common, config(TWO), &|name| {
+    let settled = Settings::resolve(&overrides, config(TWO), &|name| {
         [DATABASE_URL, "PGHOST"]
             .contains(&name)
             .then(|| "somewhere-else".to_owned())
@@ -107,7 +106,7 @@ fn a_named_variable_has_no_stand_in() {
 fn the_variables_of_psql_count_where_no_address_is_set() {
     let with = |known: &str| {
         let variable = |name: &str| (name == known).then(|| "shop".to_owned());
-        Settings::resolve(&Common::default(), config(""), &variable).unwrap()
+        Settings::resolve(&Overrides::default(), config(""), &variable).unwrap()
     };
     for known in ["PGHOST", "PGDATABASE"] {
         let settings = with(known);
@@ -126,10 +125,10 @@ fn the_variables_of_psql_count_where_no_address_is_set() {
 
 #[test]
 fn the_look_follows_what_was_asked_last() {
-    let of = |common: &Common, vars: &[(&str, &str)]| {
+    let of = |overrides: &Overrides, vars: &[(&str, &str)]| {
         let look = look(
-            common,
-            Some(&unstuck::cli::config::Config {
+            overrides,
+            Some(&Config {
                 theme: Some("light".into()),
                 ..Default::default()
             }),
@@ -141,7 +140,7 @@ fn the_look_follows_what_was_asked_last() {
         );
         look.map(|look| (look.theme.name().to_owned(), look.charset()))
     };
-    let plain = Common::default();
+    let plain = Overrides::default();
     assert_eq!(
         of(&plain, &[]).unwrap(),
         ("light".to_owned(), Charset::Unicode)
@@ -150,18 +149,18 @@ fn the_look_follows_what_was_asked_last() {
         of(&plain, &[("NO_COLOR", "1"), ("LANG", "C")]).unwrap(),
         ("mono".to_owned(), Charset::Ascii)
     );
-    let asked = Common {
+    let asked = Overrides {
         theme: Some("dark".to_owned()),
         ascii: true,
-        ..Common::default()
+        ..Overrides::default()
     };
     assert_eq!(
         of(&asked, &[("NO_COLOR", "1")]).unwrap(),
         ("dark".to_owned(), Charset::Ascii)
     );
-    let odd = Common {
+    let odd = Overrides {
         theme: Some("pink".to_owned()),
-        ..Common::default()
+        ..Overrides::default()
     };
     assert!(of(&odd, &[]).is_err());
 }

@@ -2,10 +2,10 @@
 
 use std::path::{Path, PathBuf};
 
+use crate::{Config, ConfigError, ConfigInputs, find, load, read};
 use payments::evidence::Mode;
 use payments::policy::Policy;
 use payments::time::Seconds;
-use unstuck::cli::config::{Config, ConfigError, ConfigInputs, find, load, read};
 
 fn parse(text: &str) -> Result<Config, ConfigError> {
     read(Path::new("/c/unstuck.toml"), text, &|path| {
@@ -20,7 +20,7 @@ fn mistakes(text: &str) -> String {
 
 #[test]
 fn the_example_is_a_configuration_and_names_the_defaults() {
-    let config = parse(include_str!("../../unstuck.example.toml")).unwrap();
+    let config = parse(include_str!("../../../unstuck.example.toml")).unwrap();
     assert_eq!(config.environments.len(), 2);
     assert_eq!(config.providers.len(), 4);
     let (ours, default) = (&config.policy, Policy::default());
@@ -63,7 +63,7 @@ fn the_example_is_a_configuration_and_names_the_defaults() {
 
 #[test]
 fn every_default_is_documented() {
-    let example = include_str!("../../unstuck.example.toml");
+    let example = include_str!("../../../unstuck.example.toml");
     for key in ["schema", "pooling", "file", "settle", "handed_over"] {
         assert!(example.contains(key), "{key}");
     }

@@ -4,7 +4,7 @@ use payments::policy::Policy;
 
 use super::Shape::{self, Boolean, Duration, Integer, Table, Text, TextOrTexts};
 use super::{Key, aliased, key};
-use crate::cli::config::aliases;
+use crate::aliases;
 
 pub(super) fn keys() -> Vec<Key> {
     let policy = Policy::default();

@@ -2,8 +2,8 @@
 
 use super::Shape::{self, Duration, Integer, Table, Text, Texts};
 use super::{Key, aliased, key, mapping, policy, responses};
-use crate::cli::config::aliases;
-use crate::cli::settings::POLL;
+use crate::aliases;
+use crate::settings::POLL;
 
 pub(super) fn keys() -> Vec<Key> {
     vec![

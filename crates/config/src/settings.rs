@@ -4,16 +4,12 @@
 //! The database address is a secret and is only read from environment variables. `demo` does not
 //! use these settings and never reads an address.
 
-pub mod connect;
-pub mod several;
-
 use std::path::PathBuf;
 
 use secrecy::SecretString;
 
-use super::args::Common;
-use super::config::{Config, EnvironmentConfig, Pooling};
-use crate::shell::account;
+use crate::account;
+use crate::{Config, EnvironmentConfig, Pooling};
 use console::ui::theme::ThemeError;
 use console::ui::{Look, Theme};
 use console::world::Acting;
@@ -39,6 +35,18 @@ pub const OPERATOR: &str = "UNSTUCK_OPERATOR";
 
 /// The default poll interval.
 pub const POLL: Seconds = Seconds(2);
+
+/// The command-line options that take precedence over the configuration.
+#[derive(Debug, Clone, Default)]
+pub struct Overrides {
+    /// The name of one environment, a list such as `eu,us`, or `all`.
+    pub environment: Option<String>,
+    pub act: bool,
+    pub ascii: bool,
+    pub theme: Option<String>,
+    /// Seconds between two polls.
+    pub poll: Option<u64>,
+}
 
 /// The resolved settings for one environment.
 #[derive(Debug, Clone)]
@@ -141,7 +149,7 @@ impl Settings {
 
     /// Returns the settings of each environment that `-e` names: one, `eu,us`, or `all`.
     pub fn resolve_all(
-        common: &Common,
+        overrides: &Overrides,
         config: &Config,
         variable: Variable<'_>,
     ) -> Result<Vec<Self>, SettingsError> {
@@ -150,17 +158,17 @@ impl Settings {
             .iter()
             .map(|known| known.environment.name.as_str())
             .collect();
-        let names = match common.environment.as_deref() {
-            None => return Ok(vec![Self::resolve(common, config.clone(), variable)?]),
+        let names = match overrides.environment.as_deref() {
+            None => return Ok(vec![Self::resolve(overrides, config.clone(), variable)?]),
             Some("all") if !known.is_empty() && !known.contains(&"all") => known,
             Some(listed) => listed.split(',').map(str::trim).collect(),
         };
         let mut all: Vec<Self> = Vec::new();
         for name in names {
             let one = Self::resolve(
-                &Common {
+                &Overrides {
                     environment: Some(name.to_owned()),
-                    ..common.clone()
+                    ..overrides.clone()
                 },
                 config.clone(),
                 variable,
@@ -216,12 +224,12 @@ impl Settings {
 
     /// Combines the command line with the configuration. `variable` reads environment variables.
     pub fn resolve(
-        common: &Common,
+        overrides: &Overrides,
         config: Config,
         variable: Variable<'_>,
     ) -> Result<Self, SettingsError> {
-        let place = environment(common, &config)?.cloned();
-        let look = look(common, Some(&config), variable)?;
+        let place = environment(overrides, &config)?.cloned();
+        let look = look(overrides, Some(&config), variable)?;
         let mut siblings = config.environments;
         siblings.retain(|other| {
             place
@@ -262,8 +270,12 @@ impl Settings {
             policy,
             normals: config.normals,
             providers,
-            poll: common.poll.map(Seconds).or(config.poll).unwrap_or(POLL),
-            acting: if common.act { Acting::On } else { Acting::Off },
+            poll: overrides.poll.map(Seconds).or(config.poll).unwrap_or(POLL),
+            acting: if overrides.act {
+                Acting::On
+            } else {
+                Acting::Off
+            },
             look,
             operator: operator(variable),
             team: config.team,
@@ -307,7 +319,7 @@ fn database(
 
 /// Returns the requested environment, else the default one, else the only one.
 fn environment<'c>(
-    common: &Common,
+    overrides: &Overrides,
     config: &'c Config,
 ) -> Result<Option<&'c EnvironmentConfig>, SettingsError> {
     let known = || {
@@ -322,7 +334,7 @@ fn environment<'c>(
             names.join(", ")
         }
     };
-    let asked = common
+    let asked = overrides
         .environment
         .as_ref()
         .or(config.default_environment.as_ref());
@@ -356,7 +368,7 @@ fn mapping(place: Option<&EnvironmentConfig>, mut schemas: Vec<Mapping>) -> Opti
 /// Returns the theme and character set. `NO_COLOR` and a locale without UTF-8 are respected unless
 /// a flag overrides them.
 pub fn look(
-    common: &Common,
+    overrides: &Overrides,
     config: Option<&Config>,
     variable: Variable<'_>,
 ) -> Result<Look, SettingsError> {
@@ -368,9 +380,9 @@ pub fn look(
             .and_then(|config| config.theme.as_deref())
             .unwrap_or("dark")
     };
-    let name = common.theme.as_deref().unwrap_or(default);
+    let name = overrides.theme.as_deref().unwrap_or(default);
     let theme = Theme::with_own(name, config.map_or(&[], |config| &config.themes))?;
-    let charset = if common.ascii || !speaks_utf8(variable) {
+    let charset = if overrides.ascii || !speaks_utf8(variable) {
         Charset::Ascii
     } else {
         Charset::Unicode
@@ -401,3 +413,6 @@ pub fn operator(variable: Variable<'_>) -> Operator {
     let name = name.or_else(account::name);
     Operator::new(name.map_or_else(|| "unnamed".to_owned(), |name| name.trim().to_owned()))
 }
+
+#[cfg(test)]
+mod tests;

@@ -2,6 +2,7 @@
 //!
 //! The file holds no secrets. It names the environment variables that hold them.
 
+mod account;
 mod aliases;
 mod environments;
 mod policy;
@@ -10,6 +11,7 @@ mod responses;
 mod rules;
 pub mod schema;
 mod secrets;
+pub mod settings;
 mod source;
 mod team;
 
@@ -323,3 +325,6 @@ fn normals(mut section: Section<'_>) -> Normals {
     }
     normals
 }
+
+#[cfg(test)]
+mod tests;
