@@ -5,10 +5,10 @@ mod shops;
 
 use demo::cluster::LabDatabase;
 use demo::sql;
+use discover::{Certainty, Discovery, Inspector, Proposal, Relation};
 use mapping::Source;
 use sqlx::postgres::PgConnectOptions;
 use sqlx::{ConnectOptions as _, PgConnection};
-use store::discover::{Certainty, Discovery, Proposal, Relation};
 use store::options::StoreOptions;
 use store::postgres::PgStore;
 
@@ -37,7 +37,7 @@ async fn made(tables: &str) -> (LabDatabase, PgConnectOptions) {
 async fn found(tables: &str) -> Discovery {
     let _log = LogGuard::over(shared().await);
     let (_database, reader) = made(tables).await;
-    PgStore::new(StoreOptions::new(reader))
+    Inspector::new(&PgStore::new(StoreOptions::new(reader)))
         .discover()
         .await
         .unwrap()

@@ -4,14 +4,9 @@
 //! It only reads the database, and keeps whatever is already in the configuration.
 
 mod ask;
-mod commented;
-mod environment;
 mod json;
-mod learn;
 mod presets;
-mod provider_section;
 mod show;
-mod write;
 
 use std::path::PathBuf;
 
@@ -21,18 +16,16 @@ use crate::cli::connect;
 use ask::Answers;
 use config::ConfigInputs;
 use config::settings::Settings;
+use discover::{
+    Certainty, Discovery, Inspector, Learned, STRIPE, commented, environment, provider_check,
+    provider_section, write,
+};
 use mapping::Source;
 use monitor::snapshot::Signal;
 use payments::environment::Environment;
 use payments::time::{age, words};
 use pgconnect::Variable;
 use provider::Adapter;
-use store::discover::{Certainty, Discovery, Learned, STRIPE};
-use store::postgres::PgStore;
-
-/// The first line of a new configuration file.
-const NEW_FILE: &str =
-    "## Configuration for this database, written by unstuck init. You can edit it.\n";
 
 /// Inspects the database, asks about uncertain guesses, writes the mapping, and reports how many
 /// payments are open.
@@ -50,7 +43,8 @@ pub async fn run(
             return Ok(ExitCode::Ok);
         }
     }
-    let mut found = store.discover().await?;
+    let inspector = Inspector::new(&store);
+    let mut found = inspector.discover().await?;
     if args.json {
         out.json(&json::document(&found.proposal));
         return Ok(ExitCode::Ok);
@@ -71,7 +65,7 @@ pub async fn run(
     let unchanged =
         |why: String| Failure::finding(format!("{}: nothing was changed: {why}", place.display()));
     let read = |text: &str| config::read(&place, text, &config::text_of);
-    let mut base = before.clone().unwrap_or_else(|| NEW_FILE.to_owned());
+    let mut base = before.clone().unwrap_or_else(|| write::NEW_FILE.to_owned());
 
     let mut input = std::io::BufReader::new(std::io::stdin());
     let mut answers = (!args.yes && !args.print).then_some(Answers { input: &mut input });
@@ -79,11 +73,11 @@ pub async fn run(
     let mut has_provider = !read(&base)?.providers.is_empty();
     if let Some(answers) = &mut answers {
         if let Some(table) = ask::payments_table(&mut found, answers, out) {
-            store.propose_mapping(&mut found, Some(&table)).await;
+            inspector.propose_mapping(&mut found, Some(&table)).await;
         }
         if !has_provider
             && provider_section::uses_stripe(&found)
-            && let Some(section) = provider_section::offer(answers, out)
+            && let Some(section) = ask::offer_stripe(answers, out)
         {
             write::append(&mut base, &section);
             providers = read(&base)?.providers;
@@ -92,7 +86,7 @@ pub async fn run(
     }
     let provider = provider_section::choose(&providers, &found);
     let learned = settle(
-        &store,
+        &inspector,
         &mut found,
         provider,
         answers.as_mut(),
@@ -101,10 +95,10 @@ pub async fn run(
     )
     .await;
     found.keep_unnamed();
-    let finish = store.propose_finish(&found).await;
+    let finish = inspector.propose_finish(&found).await;
 
     let name = settings.mapping.as_ref().map_or_else(
-        || schema_name(&found.database),
+        || write::schema_name(&found.database),
         |mapping| mapping.name.clone(),
     );
     let provider_name = provider.map(|adapter| adapter.name.as_str());
@@ -159,7 +153,7 @@ pub async fn run(
         let environment = installed.unwrap_or_else(|| {
             let mut proposed = environment::propose(learned.mode);
             if let Some(answers) = &mut answers {
-                proposed = environment::ask(proposed, answers, out);
+                proposed = ask::environment(proposed, answers, out);
             }
             if let Some(warning) = environment::mode_warning(&proposed, learned.mode) {
                 out.line(warning);
@@ -226,47 +220,31 @@ pub async fn run(
 
 /// Checks the proposal against the provider, and asks the user about what is still uncertain.
 async fn settle(
-    store: &PgStore,
+    inspector: &Inspector<'_>,
     found: &mut Discovery,
     provider: Option<&Adapter>,
     answers: Option<&mut Answers<'_>>,
     variable: Variable<'_>,
     out: &mut Out<'_>,
 ) -> Learned {
-    let mut report = learn::Report::default();
+    let mut report = provider_check::Report::default();
     if let Some(adapter) = provider {
-        report = learn::from_provider(store, found, adapter, variable).await;
+        report = provider_check::from_provider(inspector, found, adapter, variable).await;
         report.lines.iter().for_each(|line| out.line(line));
     }
     let Some(answers) = answers else {
         return report.learned;
     };
-    let before = identifying_roles(found);
+    let before = found.identifying_roles();
     ask::all(found, answers, out);
-    if identifying_roles(found) != before {
-        store.follow_order(found).await;
+    if found.identifying_roles() != before {
+        inspector.follow_order(found).await;
         if let Some(adapter) = provider {
-            report = learn::from_provider(store, found, adapter, variable).await;
+            report = provider_check::from_provider(inspector, found, adapter, variable).await;
             report.lines.iter().for_each(|line| out.line(line));
         }
     }
     report.learned
-}
-
-/// The roles that the order and the links depend on.
-fn identifying_roles(found: &Discovery) -> Vec<Option<Source>> {
-    let payments = found.proposal.payments.as_ref();
-    [
-        "id",
-        "order_id",
-        "provider_ref",
-        "succeeded",
-        "amount",
-        "record",
-    ]
-    .into_iter()
-    .map(|role| Some(payments?.get(role)?.source.clone()))
-    .collect()
 }
 
 /// The environment that `unstuck install` has stored in the database.
@@ -284,18 +262,6 @@ fn nothing_found(found: &Discovery) -> String {
          unstuck.toml.",
         found.database
     )
-}
-
-/// Returns the name for a new mapping: the database's name, made valid for a TOML heading.
-fn schema_name(database: &str) -> String {
-    let plain = |c: char| {
-        if c.is_ascii_alphanumeric() || c == '_' {
-            c.to_ascii_lowercase()
-        } else {
-            '-'
-        }
-    };
-    database.chars().map(plain).collect()
 }
 
 /// Prints the open payments as the console will count them, and the missing indexes.

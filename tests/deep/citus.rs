@@ -408,7 +408,10 @@ async fn doctor_and_init_see_the_shards() {
     citus.run(by_order).await;
     assert!(!lacks_it(citus.store()).await);
 
-    let found = citus.store().discover().await.unwrap();
+    let found = discover::Inspector::new(&citus.store())
+        .discover()
+        .await
+        .unwrap();
     let charges = found.tables.iter().find(|table| table.name == "charges");
     assert_eq!(charges.unwrap().rows.to_string(), "10005");
 }

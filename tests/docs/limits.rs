@@ -396,7 +396,7 @@ const GROUPS: &[(&str, &[Limit])] = &[
             (
                 "Tables that `unstuck init` examines closely.",
                 Count,
-                "crates/store/src/discover/read.rs",
+                "crates/discover/src/read.rs",
                 "CLOSELY",
             ),
         ],

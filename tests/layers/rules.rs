@@ -125,6 +125,7 @@ pub fn provider_only_reads(source: &Source) -> Vec<Broken> {
         "pgconnect",
         "mapping",
         "config",
+        "discover",
         "unstuck",
     ];
     let mut broken = only_in(source, &rooms, &verbs, rule);

@@ -26,7 +26,7 @@ fn every_adapter_is_listed_printed_and_in_the_manual() {
 
 #[test]
 fn init_knows_only_providers_that_have_an_adapter() {
-    for (name, _) in store::discover::KNOWN_PROVIDERS {
+    for (name, _) in discover::KNOWN_PROVIDERS {
         assert!(built_in(name).is_some(), "{name}");
     }
 }

@@ -4,7 +4,7 @@ use serde::Serialize;
 
 use super::postgres::PgStore;
 use super::reading::Given;
-use super::rows::rows;
+use crate::rows;
 use mapping::Relation;
 use mapping::question::Question;
 use monitor::store_error::StoreError;

@@ -11,9 +11,10 @@ use std::sync::Arc;
 
 use super::options::StoreOptions;
 use super::reading::{self, Ahead, Given, Reading, Then, only};
-use super::rows::{Field, rows};
+use super::rows::Field;
 use super::version::{self, SchemaVersion};
 use super::{citus, operator_role};
+use crate::rows;
 use guard::action::Request;
 use guard::server::{DisabledQuery, DisabledReason, ServerFacts};
 use mapping::calls;

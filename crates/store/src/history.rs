@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 
 use super::postgres::PgStore;
 use super::reading::Given;
-use super::rows::rows;
+use crate::rows;
 use mapping::question::Question;
 
 /// The number of actions that one report can cover.

@@ -31,7 +31,7 @@ const ROLES: &str = "SELECT coalesce( \
         WHERE s.refclassid = 'pg_catalog.pg_authid'::regclass AND s.refobjid = to_regrole('unstuck_definer')::oid AND s.dbid NOT IN (0, d.oid))), \
     '')";
 
-pub(super) const CITUS: &str =
+pub const CITUS: &str =
     "SELECT EXISTS (SELECT 1 FROM pg_catalog.pg_extension e WHERE e.extname = 'citus')";
 
 /// The roles of a script. No other word begins with one of them.

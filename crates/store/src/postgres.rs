@@ -325,7 +325,7 @@ impl PgStore {
     }
 
     /// Reads for a person.
-    pub(super) async fn at_desk<T>(
+    pub async fn at_desk<T>(
         &self,
         time: Duration,
         what: &str,

@@ -29,8 +29,9 @@ use payments::fault::step;
 use pgconnect::Pooling;
 use pgconnect::Session;
 use prefetch::Fetched;
+pub use request::Given;
 use request::Wanted;
-pub(super) use request::{Ahead, Given, Request, Then};
+pub(super) use request::{Ahead, Request, Then};
 use script::Prepared;
 
 const BEGIN: &str = "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY";
@@ -103,7 +104,7 @@ const SLACK: Duration = Duration::from_millis(300);
 const TRUSTED_FOR: Duration = Duration::from_secs(2);
 
 /// A connection that only reads, and its running transaction.
-pub(super) struct Reading {
+pub struct Reading {
     session: Session,
     /// The server process behind the transaction; a pooler changes it.
     pid: Option<i32>,
@@ -111,7 +112,7 @@ pub(super) struct Reading {
     /// The time the server gives one statement.
     limit: Duration,
     /// The database's clock when the transaction began.
-    pub(super) now: payments::time::Instant,
+    pub now: payments::time::Instant,
     /// How many statements were sent.
     pub(super) asked: u32,
     pub(super) fit: Fit,
@@ -352,7 +353,7 @@ impl Reading {
     /// Runs one query. A failure affects only this query, unless the connection was lost.
     ///
     /// One unreadable row fails the whole result, because an incomplete list would look complete.
-    pub(super) async fn ask<T: Field>(
+    pub async fn ask<T: Field>(
         &mut self,
         checked: &Checked,
         given: &[Given],
@@ -424,7 +425,7 @@ impl Reading {
     }
 
     /// Asks the server about itself, with a statement that is a literal of ours.
-    pub(super) async fn own<T: Field>(
+    pub async fn own<T: Field>(
         &mut self,
         sql: &'static str,
         given: &[Given],
@@ -579,7 +580,7 @@ impl Reading {
 }
 
 /// Returns the row of a query that always has one.
-pub(super) fn only<T>(rows: Vec<T>) -> Result<T, StoreError> {
+pub fn only<T>(rows: Vec<T>) -> Result<T, StoreError> {
     let why = || StoreError::Unreachable {
         why: "a query that always returns one row returned none".to_owned(),
     };

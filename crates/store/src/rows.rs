@@ -26,11 +26,12 @@ use payments::timeline::TimelineEntry;
 use triage::candidates::Candidate;
 use triage::others::Other;
 
-pub(super) use column::Field;
+pub use column::Field;
 pub(super) use lists::{Line, RatesLine, pulses, set_aside};
-pub(super) use reader::Reader;
+pub use reader::Reader;
 
 /// Says how a row is read: each field from the column of its name, or of the name beside it.
+#[macro_export]
 macro_rules! rows {
     (@ $field:ident) => { stringify!($field) };
     (@ $field:ident $column:literal) => { $column };
@@ -42,7 +43,6 @@ macro_rules! rows {
         }
     )*};
 }
-pub(super) use rows;
 
 rows! {
     Record {

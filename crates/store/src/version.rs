@@ -1,7 +1,7 @@
 //! Reads the version of schema `unstuck` in a database.
 
 use super::reading::{Reading, Request, only};
-use super::rows::rows;
+use crate::rows;
 use mapping::profile::Installed;
 use monitor::store_error::StoreError;
 

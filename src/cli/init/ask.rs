@@ -5,11 +5,13 @@ mod recovery;
 
 use std::io::BufRead;
 
+use discover::{Certainty, Discovery, Entry, Relation, STRIPE, Table};
 use mapping::Source;
-use store::discover::{Certainty, Discovery, Entry, Relation, Table};
 
 use super::show::text;
 use crate::cli::out::Out;
+use payments::environment::Environment;
+use toml_edit::Value;
 
 /// The source of the user's answers. At the end of the input, the remaining proposals are kept as
 /// unconfirmed.
@@ -265,6 +267,43 @@ fn words(payments: &mut Relation, answers: &mut Answers<'_>, out: &mut Out<'_>) 
                 source: Source::Many(vec![word]),
                 certainty: Certainty::Sure,
             }),
+        }
+    }
+}
+
+/// Asks which kind of environment the database is.
+pub fn environment(
+    proposed: Environment,
+    answers: &mut Answers<'_>,
+    out: &mut Out<'_>,
+) -> Environment {
+    let question = "Is this database production, staging or development?";
+    let kinds = ["production", "staging", "development"];
+    let answer = answers.choose(question, proposed.kind.word(), &kinds, out);
+    answer
+        .and_then(|word| word.parse().ok())
+        .map_or(proposed, discover::environment::named)
+}
+
+/// Offers to add Stripe, and returns its section. An empty answer declines, because accepting sends requests.
+pub fn offer_stripe(answers: &mut Answers<'_>, out: &mut Out<'_>) -> Option<String> {
+    let question = "These payments seem to go to Stripe. Add it as a provider and look up five paid payments now? \
+     This needs a restricted, read-only API key in UNSTUCK_STRIPE_KEY.";
+    let answer = answers.choose(question, "no", &["yes", "y", "no", "n"], out)?;
+    if !answer.starts_with('y') {
+        return None;
+    }
+    let mut section = "[providers.stripe]\nsecret_env = \"UNSTUCK_STRIPE_KEY\"\n".to_owned();
+    let usual = provider::built_in(STRIPE)?.address?;
+    loop {
+        let address = answers.ask("What is the base URL of the Stripe API?", &usual, out)?;
+        match provider::check_address(&address) {
+            Ok(_) if address == usual => return Some(section),
+            Ok(_) => {
+                section.extend(["base_url = ", &Value::from(address).to_string(), "\n"]);
+                return Some(section);
+            }
+            Err(why) => out.line(&format!("  The address {why}.")),
         }
     }
 }

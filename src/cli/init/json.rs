@@ -2,8 +2,8 @@
 
 use serde_json::{Map, Value, json};
 
+use discover::{Certainty, Entry, Proposal, Relation};
 use mapping::Source;
-use store::discover::{Certainty, Entry, Proposal, Relation};
 
 /// Each JSON field, with the mapping roles that it covers.
 type Names = &'static [(&'static str, &'static [&'static str])];

@@ -1,24 +1,23 @@
 //! Presets: the mappings of known applications, which `init` writes instead of guessing.
 
-mod file;
-
 use std::path::PathBuf;
 
-use super::ask::Answers;
-use super::{NEW_FILE, environment, installed_environment, provider_section, right_now, write};
+use super::ask::{self, Answers};
+use super::{installed_environment, right_now};
 use crate::cli::args::{Common, InitArgs};
 use crate::cli::connect;
 use crate::cli::out::{Failure, Out};
 use config::settings::Settings;
 use config::{Config, ConfigInputs};
+use discover::STRIPE;
+use discover::presets::{self, Preset, Resemblance};
+use discover::{environment, provider_section, write};
 use engine::calibration::calibrate;
-use file::{Preset, Resemblance};
 use payments::calibration::{Calibration, CalibrationReport};
 use payments::evidence::Mode;
 use payments::links::Links;
 use pgconnect::Variable;
 use provider::Adapter;
-use store::discover::STRIPE;
 use store::postgres::PgStore;
 use toml_edit::DocumentMut;
 
@@ -63,8 +62,11 @@ impl<'a> Setup<'a> {
         settings: &Settings,
         out: &mut Out<'_>,
     ) -> Result<Outcome, Failure> {
-        let mut text = self.before.clone().unwrap_or_else(|| NEW_FILE.to_owned());
-        let presets = file::all();
+        let mut text = self
+            .before
+            .clone()
+            .unwrap_or_else(|| write::NEW_FILE.to_owned());
+        let presets = presets::all();
         let preset = if settings.mapping.is_some() {
             presets.into_iter().find(|one| text.contains(&one.marker()))
         } else {
@@ -162,7 +164,7 @@ impl<'a> Setup<'a> {
         if !self.read(text)?.providers.is_empty() {
             return Ok(());
         }
-        if let Some(section) = answers.and_then(|answers| provider_section::offer(answers, out)) {
+        if let Some(section) = answers.and_then(|answers| ask::offer_stripe(answers, out)) {
             write::append(text, &section);
         } else if !text.contains(provider_section::STRIPE_SECTION) {
             write::append(text, provider_section::STRIPE_SECTION);
@@ -248,7 +250,7 @@ impl<'a> Setup<'a> {
         let installed = installed_environment(&self.settings(text)?).await;
         let is_installed = installed.is_some();
         let chosen = installed.unwrap_or_else(|| match answers {
-            Some(answers) => environment::ask(environment::propose(mode), answers, out),
+            Some(answers) => ask::environment(environment::propose(mode), answers, out),
             None => environment::propose(mode),
         });
         let mode = mode.filter(|_| config.policy.mode.is_none());

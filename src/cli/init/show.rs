@@ -1,7 +1,7 @@
 //! Formats the proposal as a table for the user.
 
+use discover::{Certainty, Discovery, Orders, Proposal, Relation, STRIPE};
 use mapping::Source;
-use store::discover::{Certainty, Discovery, Orders, Proposal, Relation, STRIPE};
 
 /// The rows of the table: a role of the payments, and its label.
 const PAYMENTS: &[(&str, &str)] = &[

@@ -49,11 +49,11 @@ const OWN_FILES: &[&str] = &[
     include_str!("../../../crates/store/src/version.sql"),
     include_str!("../../../crates/mapping/src/catalog.sql"),
     include_str!("../../../crates/mapping/src/replicated.sql"),
-    include_str!("../../../crates/store/src/discover/shards.sql"),
+    include_str!("../../../crates/discover/src/shards.sql"),
     include_str!("../../../crates/store/src/poll/rules/proof.sql"),
     include_str!("../../../crates/store/src/locker.sql"),
-    include_str!("../../../crates/store/src/discover/names.sql"),
-    include_str!("../../../crates/store/src/discover/tables.sql"),
+    include_str!("../../../crates/discover/src/names.sql"),
+    include_str!("../../../crates/discover/src/tables.sql"),
 ];
 
 /// Outside a transaction: is anybody there; who are you; stop my own statement.

@@ -9,7 +9,7 @@ use super::Books;
 use crate::connect::{Asking, Bound};
 use crate::locked;
 use crate::reading::{Fit, Given, Request, only};
-use crate::rows::rows;
+use crate::rows;
 use mapping::question::Question;
 use monitor::snapshot::DataWarning;
 use monitor::store_error::StoreError;

@@ -8,7 +8,7 @@ use mapping::statement::Checked;
 
 /// The value of one parameter.
 #[derive(Debug, Clone)]
-pub(crate) enum Given {
+pub enum Given {
     Int(i64),
     Text(String),
     Texts(Vec<String>),

@@ -29,7 +29,7 @@ pub(crate) trait Column: Sized {
 }
 
 /// What is read from a row: a column that must hold a value, an `Option` of one, or several columns.
-pub(crate) trait Field: Sized {
+pub trait Field: Sized {
     fn field(reader: &Reader<'_>, column: &str) -> Result<Self, StoreError>;
 }
 

@@ -14,7 +14,7 @@ use payments::time::Instant;
 const EPOCH_MICROS: i64 = 946_684_800_000_000;
 
 /// A row and the file it answers for.
-pub(crate) struct Reader<'r> {
+pub struct Reader<'r> {
     file: &'r str,
     row: &'r PgRow,
 }
@@ -68,7 +68,7 @@ impl<'r> Reader<'r> {
     }
 
     /// A value that must be there, or an `Option` of one.
-    pub(crate) fn get<T: Field>(&self, column: &str) -> Result<T, StoreError> {
+    pub fn get<T: Field>(&self, column: &str) -> Result<T, StoreError> {
         T::field(self, column)
     }
 
@@ -78,10 +78,7 @@ impl<'r> Reader<'r> {
     }
 
     /// Reads a document of a known form. What does not fit is named, and its content stays out of the message.
-    pub(crate) fn document<T: serde::de::DeserializeOwned>(
-        &self,
-        column: &str,
-    ) -> Result<T, StoreError> {
+    pub fn document<T: serde::de::DeserializeOwned>(&self, column: &str) -> Result<T, StoreError> {
         serde_json::from_value(self.get::<Option<_>>(column)?.unwrap_or_default()).map_err(
             |error| {
                 tracing::warn!(column, error = %error, "a document could not be read");

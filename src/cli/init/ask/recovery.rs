@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
+use discover::{Certainty, Proposal, Relation};
 use mapping::Source;
-use store::discover::{Certainty, Proposal, Relation};
 
 use super::{Answers, NONE};
 use crate::cli::init::show::text;

@@ -1,12 +1,12 @@
 //! Finds what an order costs, by comparing its columns with the amounts that were paid.
 
+use super::Inspector;
 use super::catalogue::{Column, Kind, Table};
 use super::field::Field;
 use super::names::words;
 use super::order::Order;
 use super::proposal::Relation;
 use super::values::Values;
-use crate::postgres::PgStore;
 
 const SAMPLE: usize = 200;
 
@@ -42,7 +42,7 @@ const ADDITIONS: &[&str] = &["shipping", "delivery", "tax"];
 /// How an order's unit may differ from the payment's.
 const SCALES: &[(f64, &str)] = &[(1.0, ""), (100.0, " * 100"), (0.01, " / 100.0")];
 
-impl PgStore {
+impl Inspector<'_> {
     /// The SQL of an order's total in the unit of the payments, for the order with the alias `o`.
     pub(super) async fn find_total(
         &self,

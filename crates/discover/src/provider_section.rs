@@ -1,12 +1,9 @@
-//! `[providers.NAME]`: which provider the payments go to, the offer to add one, and its links.
+//! `[providers.NAME]`: which provider the payments go to, the text of its section, and its links.
 
+use crate::{Discovery, STRIPE};
 use payments::links::Links;
 use provider::Adapter;
-use store::discover::{Discovery, STRIPE};
-use toml_edit::{DocumentMut, InlineTable, Item, Value};
-
-use super::ask::Answers;
-use crate::cli::out::Out;
+use toml_edit::{DocumentMut, InlineTable, Item};
 
 pub const STRIPE_SECTION: &str = "\
 ## Without a provider, nothing can be looked up. Create a restricted Stripe key that may only read, put it into the
@@ -73,29 +70,6 @@ pub fn missing(providers: &[Adapter], found: &Discovery) -> Vec<&'static str> {
         .into_iter()
         .filter(is_missing)
         .collect()
-}
-
-/// Offers to add Stripe, and returns its section. An empty answer declines, because accepting sends requests.
-pub fn offer(answers: &mut Answers<'_>, out: &mut Out<'_>) -> Option<String> {
-    let question = "These payments seem to go to Stripe. Add it as a provider and look up five paid payments now? \
-     This needs a restricted, read-only API key in UNSTUCK_STRIPE_KEY.";
-    let answer = answers.choose(question, "no", &["yes", "y", "no", "n"], out)?;
-    if !answer.starts_with('y') {
-        return None;
-    }
-    let mut section = "[providers.stripe]\nsecret_env = \"UNSTUCK_STRIPE_KEY\"\n".to_owned();
-    let usual = provider::built_in(STRIPE)?.address?;
-    loop {
-        let address = answers.ask("What is the base URL of the Stripe API?", &usual, out)?;
-        match provider::check_address(&address) {
-            Ok(_) if address == usual => return Some(section),
-            Ok(_) => {
-                section.extend(["base_url = ", &Value::from(address).to_string(), "\n"]);
-                return Some(section);
-            }
-            Err(why) => out.line(&format!("  The address {why}.")),
-        }
-    }
 }
 
 /// The commented-out sections for a configuration without a provider.

@@ -1,10 +1,12 @@
 //! Reads a team's catalogue and proposes a mapping of its payments, idempotency keys and outbox.
 //!
-//! `propose` is pure. A proposal is certain only where names, types and constraints agree. Nothing
-//! is written.
+//! `propose` is pure. A proposal is certain only where names, types and constraints agree. The
+//! database is only read, and [`mod@write`] adds the result to the configuration file.
 
 mod assemble;
 mod catalogue;
+pub mod commented;
+pub mod environment;
 mod evidence;
 mod examples;
 mod field;
@@ -20,8 +22,11 @@ mod order;
 mod outbox;
 mod payment_table;
 mod payments;
+pub mod presets;
 mod proposal;
+pub mod provider_check;
 mod provider_ids;
+pub mod provider_section;
 mod read;
 mod records;
 mod recovery;
@@ -33,6 +38,7 @@ mod shards;
 mod states;
 mod total;
 mod values;
+pub mod write;
 
 use std::time::Duration;
 
@@ -47,9 +53,9 @@ pub use proposal::{Entry, Proposal, Relation};
 pub use related::{Related, UnpaidOrders};
 pub use sample::Orders;
 
-use super::postgres::PgStore;
 use mapping::Source;
 use monitor::store_error::StoreError;
+use store::postgres::PgStore;
 
 /// For the catalogue; one of 10,000 tables takes a few seconds.
 const CATALOGUE: Duration = Duration::from_secs(30);
@@ -79,6 +85,22 @@ impl Discovery {
         self.tables
             .iter()
             .find(|table| table.written == relation.from)
+    }
+
+    /// The roles that the order and the links depend on.
+    pub fn identifying_roles(&self) -> Vec<Option<Source>> {
+        let payments = self.proposal.payments.as_ref();
+        [
+            "id",
+            "order_id",
+            "provider_ref",
+            "succeeded",
+            "amount",
+            "record",
+        ]
+        .into_iter()
+        .map(|role| Some(payments?.get(role)?.source.clone()))
+        .collect()
     }
 
     fn payments(&self) -> Option<(&Table, &Relation)> {
@@ -145,13 +167,23 @@ impl Discovery {
     }
 }
 
-impl PgStore {
+/// Reads a database's catalogue and samples its rows.
+pub struct Inspector<'s> {
+    store: &'s PgStore,
+}
+
+impl<'s> Inspector<'s> {
+    pub fn new(store: &'s PgStore) -> Self {
+        Self { store }
+    }
+
     /// Looks for payments, idempotency keys and outbox. It only reads.
     ///
     /// # Errors
     /// No connection, or no answer in time.
     pub async fn discover(&self) -> Result<Discovery, StoreError> {
         let mut found = self
+            .store
             .at_desk(CATALOGUE, WHAT, async |reading| {
                 read::everything(reading).await
             })
@@ -175,7 +207,7 @@ impl PgStore {
             };
             for role in ["status", "recovery_point"] {
                 if relation.column(role).is_some() {
-                    let looked = self.at_desk(ROWS, WHAT, async |reading| {
+                    let looked = self.store.at_desk(ROWS, WHAT, async |reading| {
                         sample::look(table, relation, role, reading).await
                     });
                     not_seen(looked.await);
@@ -185,7 +217,7 @@ impl PgStore {
         found.proposal = propose(&found.tables, payments);
         self.find_link_in_rows(found).await;
         if let Some((table, payments)) = found.payments() {
-            let asked = self.at_desk(ROWS, WHAT, async |reading| {
+            let asked = self.store.at_desk(ROWS, WHAT, async |reading| {
                 sample::orders(table, payments, reading).await
             });
             found.orders = not_seen(asked.await).unwrap_or_default();

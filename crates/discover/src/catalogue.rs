@@ -299,3 +299,6 @@ impl Index {
         self.columns.iter().flatten().any(|known| known == column)
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -114,7 +114,7 @@ fn plain(c: char) -> Option<char> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::discover::lexicon::Sense as S;
+    use crate::lexicon::Sense as S;
 
     #[test]
     fn a_name_is_split_however_it_is_put_together() {

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::Inspector;
 use super::catalogue::{Column, Kind, Table, literal};
 use super::field;
 use super::known_providers::{SAMPLED_IDS, recognise};
@@ -10,7 +11,6 @@ use super::names::{senses, words};
 use super::proposal::Relation;
 use super::provider_ids::{id_condition, is_provider_id};
 use super::values::Values;
-use crate::postgres::PgStore;
 use mapping::Source;
 
 /// The provider whose ids are recognised by their values.
@@ -50,7 +50,7 @@ enum Ids {
     Any,
 }
 
-impl PgStore {
+impl Inspector<'_> {
     pub(super) async fn find_methods(
         &self,
         table: &Table,

@@ -6,11 +6,11 @@ use chrono::TimeDelta;
 
 use super::catalogue::{Kind, Responses, Seen, Table};
 use super::proposal::Relation;
-use crate::reading::Reading;
-use crate::rows::rows;
 use mapping::statement::Checked;
 use monitor::store_error::StoreError;
 use payments::time::Instant;
+use store::reading::Reading;
+use store::rows;
 
 /// Each word of a status, the most frequent first, and from when its rows are.
 const WORDS: &str = "SELECT s.word, min(s.made)::timestamptz AS oldest, max(s.made)::timestamptz AS newest, \

@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 
+use super::Inspector;
 use super::catalogue::{Column, Kind, Table};
 use super::evidence::Certainty::{self, Sure};
 use super::evidence::{Fact, choose, facts};
@@ -13,7 +14,6 @@ use super::proposal::Relation;
 use super::roles;
 use super::states::{State, marked, states};
 use super::values::Values;
-use crate::postgres::PgStore;
 use mapping::Source;
 
 const SAMPLE: usize = 2_000;
@@ -53,7 +53,7 @@ pub(super) enum Joins {
     Avoided,
 }
 
-impl PgStore {
+impl Inspector<'_> {
     pub(super) async fn find_order(
         &self,
         (table, payments): (&Table, &Relation),

@@ -1,6 +1,6 @@
 //! Which words a column may hold.
 
-use store::discover::Column;
+use crate::Column;
 
 #[test]
 fn words_are_read_from_what_the_server_makes_of_a_check() {

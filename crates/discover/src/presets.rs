@@ -9,13 +9,13 @@ use declared::{Mistake, Reading, Section};
 use payments::links::{LinkColumn, Links};
 
 const FILES: &[&str] = &[
-    include_str!("pretix.toml"),
-    include_str!("vendure.toml"),
-    include_str!("saleor.toml"),
-    include_str!("medusa.toml"),
-    include_str!("solidus.toml"),
-    include_str!("killbill.toml"),
-    include_str!("hyperswitch.toml"),
+    include_str!("presets/pretix.toml"),
+    include_str!("presets/vendure.toml"),
+    include_str!("presets/saleor.toml"),
+    include_str!("presets/medusa.toml"),
+    include_str!("presets/solidus.toml"),
+    include_str!("presets/killbill.toml"),
+    include_str!("presets/hyperswitch.toml"),
 ];
 
 const MAPPING_HEADING: &str = "\n[mapping.";

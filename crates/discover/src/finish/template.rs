@@ -9,12 +9,12 @@ use std::collections::BTreeSet;
 use serde_json::{Map, Value};
 
 use super::{Operation, Outcome};
-use crate::discover::Discovery;
-use crate::discover::catalogue::{Column, Kind};
-use crate::discover::lexicon::Sense as S;
-use crate::discover::names::{senses, words};
-use crate::discover::row;
-use crate::discover::states::marked;
+use crate::Discovery;
+use crate::catalogue::{Column, Kind};
+use crate::lexicon::Sense as S;
+use crate::names::{senses, words};
+use crate::row;
+use crate::states::marked;
 
 /// Stands for a value that a person has to supply. It is not a placeholder, so a configuration that has it is refused.
 pub const FILL_IN: &str = "{FILL_IN}";

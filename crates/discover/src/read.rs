@@ -7,9 +7,10 @@ use super::catalogue::Table;
 use super::lexicon::Sense as S;
 use super::names::{comment_senses, senses, weigh};
 use super::proposal::Proposal;
-use crate::reading::{Given, Reading};
-use crate::rows::{Field, Reader, rows};
 use monitor::store_error::StoreError;
+use store::reading::{Given, Reading};
+use store::rows;
+use store::rows::{Field, Reader};
 
 /// Every table's name and columns: quick on 10,000 tables.
 const NAMES: &str = include_str!("names.sql");

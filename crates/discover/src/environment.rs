@@ -4,9 +4,6 @@ use payments::environment::{Environment, EnvironmentKind};
 use payments::evidence::Mode;
 use toml_edit::Value;
 
-use super::ask::Answers;
-use crate::cli::out::Out;
-
 /// Proposes staging for payments in test mode, and otherwise production, which has the strictest
 /// guard.
 pub fn propose(mode: Option<Mode>) -> Environment {
@@ -14,15 +11,6 @@ pub fn propose(mode: Option<Mode>) -> Environment {
         Some(Mode::Test) => EnvironmentKind::Staging,
         Some(Mode::Live) | None => EnvironmentKind::Production,
     })
-}
-
-pub fn ask(proposed: Environment, answers: &mut Answers<'_>, out: &mut Out<'_>) -> Environment {
-    let question = "Is this database production, staging or development?";
-    let kinds = ["production", "staging", "development"];
-    let answer = answers.choose(question, proposed.kind.word(), &kinds, out);
-    answer
-        .and_then(|word| word.parse().ok())
-        .map_or(proposed, named)
 }
 
 /// Returns a warning if resumes would be refused because the kind of environment does not fit the
@@ -41,7 +29,8 @@ pub fn mode_warning(environment: &Environment, mode: Option<Mode>) -> Option<&'s
     }
 }
 
-fn named(kind: EnvironmentKind) -> Environment {
+/// Returns the environment of this kind under its usual name.
+pub fn named(kind: EnvironmentKind) -> Environment {
     let name = match kind {
         EnvironmentKind::Production => "prod",
         EnvironmentKind::Development => "dev",

@@ -8,6 +8,7 @@ use payments::ids::{ProviderAccount, ProviderRef};
 use payments::links::{LinkColumn, LinkFields, LinkTarget, Links};
 use payments::money::Money;
 
+use super::Inspector;
 use super::catalogue::Column;
 use super::evidence::Certainty::{Sure, Unsure};
 use super::field::{self, Field};
@@ -17,7 +18,6 @@ use super::order::Joins;
 use super::provider_ids::is_provider_id;
 use super::values::Values;
 use super::{Discovery, identity};
-use crate::postgres::PgStore;
 use mapping::Source;
 
 /// How many paid rows are read, and how many of them the provider is asked about.
@@ -110,7 +110,7 @@ impl PaidSample {
     }
 }
 
-impl PgStore {
+impl Inspector<'_> {
     pub async fn sample_paid(&self, found: &Discovery) -> PaidSample {
         let Some((table, payments)) = found.payments() else {
             return PaidSample::default();

@@ -3,8 +3,8 @@
 //! A setting has one `#` in front and an explanation has two, so removing one from every line
 //! leaves valid TOML.
 
+use crate::{Assignments, FILL_IN, Finish, FinishStep, Proposal};
 use serde_json::Value as Json;
-use store::discover::{Assignments, FILL_IN, Finish, FinishStep, Proposal};
 use toml_edit::{Array, InlineTable, Key, Value};
 
 const LEASE: &str = "\

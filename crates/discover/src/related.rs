@@ -1,5 +1,6 @@
 //! Reads what the rows and the neighbouring tables add to the payments: provider ids, methods and orders.
 
+use super::Inspector;
 use super::catalogue::Table;
 use super::evidence::Certainty::{Sure, Unsure};
 use super::evidence::choose;
@@ -12,7 +13,6 @@ use super::proposal::Relation;
 use super::provider_ids::{self, IdPlace};
 use super::states::is_hold;
 use super::{Discovery, payment_table, roles};
-use crate::postgres::PgStore;
 use mapping::Source;
 
 /// How many tables are searched for provider ids, among the candidates for the payments and among their child tables.
@@ -42,7 +42,7 @@ pub struct UnpaidOrders {
     pub(super) total: Option<String>,
 }
 
-impl PgStore {
+impl Inspector<'_> {
     /// Searches the likely tables for provider ids, which then speak for their table and their column.
     pub(super) async fn find_provider_ids(&self, tables: &mut [Table], chosen: Option<&str>) {
         let mut likely = payment_table::likely(tables, MOST_SEARCHED);

@@ -251,7 +251,7 @@ fn has_state_words(column: &Column) -> bool {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::discover::roles;
+    use crate::roles;
 
     fn table(columns: &[(&str, &str)]) -> Table {
         let column = |(name, type_name): &(&str, &str)| Column {

@@ -4,11 +4,11 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::Discovery;
+use super::Inspector;
 use super::catalogue::literal;
 use super::evidence::Certainty;
 use super::proposal::Proposal;
 use super::provider_ids::is_provider_id;
-use crate::postgres::PgStore;
 use mapping::Source;
 
 /// The number of ids that are compared with the providers' forms.
@@ -88,7 +88,7 @@ pub(super) fn recognise(name: &str, ids: &[String]) -> Option<&'static str> {
     by_prefix.or_else(|| by_name(name)).or(by_form)
 }
 
-impl PgStore {
+impl Inspector<'_> {
     /// Recognises the provider of a table that has no provider column.
     pub(super) async fn find_only_provider(&self, found: &Discovery) -> Option<&'static str> {
         let (table, payments) = found.payments()?;

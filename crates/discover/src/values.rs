@@ -2,10 +2,10 @@
 
 use serde_json::Value;
 
+use super::Inspector;
 use super::catalogue::Table;
 use super::evidence::choose;
 use super::{ROWS, not_seen, roles, sample};
-use crate::postgres::PgStore;
 
 const VALUES: &str = "SELECT pg_catalog.to_jsonb(ARRAY[{values}]) AS document FROM (\
     SELECT {columns} FROM (SELECT {columns} FROM {from}{part}) AS t WHERE {condition}{order} LIMIT {limit}\
@@ -34,7 +34,7 @@ impl Values {
     }
 }
 
-impl PgStore {
+impl Inspector<'_> {
     /// In the expressions and the condition, the table has the alias `t`.
     pub(super) async fn read_values(
         &self,
@@ -86,9 +86,11 @@ impl PgStore {
 
     async fn read_documents(&self, sql: String) -> Vec<Value> {
         let statement = sample::statement("recent values", sql, 0);
-        let read = self.at_desk(ROWS, "reading recent rows", async |reading| {
-            reading.ask::<Value>(&statement, &[]).await
-        });
+        let read = self
+            .store
+            .at_desk(ROWS, "reading recent rows", async |reading| {
+                reading.ask::<Value>(&statement, &[]).await
+            });
         not_seen(read.await).unwrap_or_default()
     }
 }

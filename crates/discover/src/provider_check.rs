@@ -1,9 +1,8 @@
 //! Asks the configured provider about a few recent paid payments, so that the proposal can be checked against its charges.
 
+use crate::{Discovery, FoundCharge, Inspector, Learned, PaidPayment};
 use pgconnect::Variable;
 use provider::{Adapter, HttpProvider, Limits};
-use store::discover::{Discovery, FoundCharge, Learned, PaidPayment};
-use store::postgres::PgStore;
 
 /// The facts learned from the provider's charges, and the lines that report them.
 #[derive(Debug, Clone, Default)]
@@ -14,7 +13,7 @@ pub struct Report {
 
 /// A provider that cannot be asked is reported, and the mapping is written without it.
 pub async fn from_provider(
-    store: &PgStore,
+    inspector: &Inspector<'_>,
     found: &mut Discovery,
     adapter: &Adapter,
     variable: Variable<'_>,
@@ -30,7 +29,7 @@ pub async fn from_provider(
         Ok(provider) => provider,
         Err(why) => return not_asked(format!("{why}. Correct that and run init again")),
     };
-    let sample = store.sample_paid(found).await;
+    let sample = inspector.sample_paid(found).await;
     let payments = sample.payments();
     if payments.is_empty() {
         return not_asked("no paid payment has a provider id yet".to_owned());

@@ -1,9 +1,9 @@
 //! The size of a table on Citus. The coordinator keeps an empty table of the same name, whose statistics say nothing.
 
 use super::catalogue::Table;
-use crate::install::CITUS;
-use crate::reading::{Given, Reading, only};
 use monitor::store_error::StoreError;
+use store::install::CITUS;
+use store::reading::{Given, Reading, only};
 
 const SHARD_ROWS: &str = include_str!("shards.sql");
 

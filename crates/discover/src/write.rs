@@ -5,12 +5,16 @@ use std::io::{self, Write as _};
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _, chown};
 use std::path::Path;
 
+use crate::{Certainty, Finish, Proposal, Relation};
 use mapping::{SAME_ROW, Source};
 use payments::links::Links;
-use store::discover::{Certainty, Finish, Proposal, Relation};
 use toml_edit::{Array, DocumentMut, InlineTable, Item, Table, Value, value};
 
 use super::{commented, provider_section};
+
+/// The first line of a new configuration file.
+pub const NEW_FILE: &str =
+    "## Configuration for this database, written by unstuck init. You can edit it.\n";
 
 /// The roles that resume needs, which a mapping from an earlier version does not have.
 const RECOVERY_ROLES: &[&str] = &[
@@ -314,10 +318,22 @@ fn written(role: &str, source: &Source) -> Value {
     }
 }
 
+/// Returns the name for a new mapping: the database's name, made valid for a TOML heading.
+pub fn schema_name(database: &str) -> String {
+    let plain = |c: char| {
+        if c.is_ascii_alphanumeric() || c == '_' {
+            c.to_ascii_lowercase()
+        } else {
+            '-'
+        }
+    };
+    database.chars().map(plain).collect()
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
-    use store::discover::Entry;
+    use crate::Entry;
 
     fn proposal() -> Proposal {
         let entry = |role, text: &str, certainty| Entry {

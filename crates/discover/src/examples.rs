@@ -4,6 +4,7 @@
 
 use serde_json::Value;
 
+use super::Inspector;
 use super::catalogue::Table;
 use super::finish::{Examples, Operation, Outcome, Samples};
 use super::lexicon::Sense as S;
@@ -12,9 +13,8 @@ use super::names::{senses, words};
 use super::proposal::{Relation, UNFINISHED};
 use super::row::{self, Row};
 use super::{Certainty, Discovery, ROWS, not_seen, roles, sample};
-use crate::postgres::PgStore;
-use crate::reading::Given;
 use mapping::Source;
+use store::reading::Given;
 
 /// The newest rows that meet a condition. The columns are listed because the login may not be allowed to read all.
 const NEWEST: &str = "SELECT pg_catalog.to_jsonb(unstuck_row) AS document FROM (\
@@ -33,7 +33,7 @@ const MOST_RELATED: usize = 500;
 /// A table and its proposed roles.
 type Mapped<'a> = (&'a Table, &'a Relation);
 
-impl PgStore {
+impl Inspector<'_> {
     /// Looks for the link in finished records, unless the catalogue has already shown one.
     pub(super) async fn find_link_in_rows(&self, found: &mut Discovery) {
         let Some((mut records, mut payments)) = found.proposal.sides(&found.tables) else {
@@ -231,9 +231,11 @@ impl PgStore {
             ],
         );
         let statement = sample::statement("recent rows", sql, given.len());
-        let read = self.at_desk(ROWS, "reading recent rows", async |reading| {
-            reading.ask::<Value>(&statement, given).await
-        });
+        let read = self
+            .store
+            .at_desk(ROWS, "reading recent rows", async |reading| {
+                reading.ask::<Value>(&statement, given).await
+            });
         let documents = not_seen(read.await).unwrap_or_default();
         documents
             .into_iter()

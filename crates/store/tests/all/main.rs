@@ -1,4 +1,0 @@
-//! What `store` promises, seen from outside.
-
-#[cfg(test)]
-mod discover;
