@@ -1,6 +1,7 @@
 //! What a store would answer the ticket screen, and cases to answer with.
 
 use std::collections::BTreeMap;
+use std::sync::LazyLock;
 
 use console::effect::{ExportFile, TicketWish};
 use console::msg::TicketMsg;
@@ -84,6 +85,16 @@ pub fn oldest() -> RecordId {
 
 /// A case of the fixtures, by the beginning of its name, told of the incident's first two records and its evening.
 pub fn case(name: &str) -> Case {
+    // The tests of key pairs open a console with this case for every pair.
+    static TWICE: LazyLock<Case> = LazyLock::new(|| parse_case("twice"));
+    if name == "twice" {
+        TWICE.clone()
+    } else {
+        parse_case(name)
+    }
+}
+
+fn parse_case(name: &str) -> Case {
     let text = match name {
         "twice" => include_str!("../fixtures/triage/shared/01-new-key-per-attempt.toml"),
         "hold" => include_str!("../fixtures/triage/shared/04-hold-only.toml"),

@@ -3,21 +3,28 @@
 use std::fs::File;
 use std::io::{Read, Seek, SeekFrom};
 use std::path::PathBuf;
-use std::sync::LazyLock;
 
-use regex::Regex;
-
-/// `TIME pid=… user=… db=… app=… LEVEL:  text`; further lines of the text begin with a tab.
-static HEAD: LazyLock<Regex> = LazyLock::new(|| {
-    let levels = "DEBUG[1-5]?|LOG|INFO|NOTICE|WARNING|ERROR|FATAL|PANIC|DETAIL|HINT|QUERY|CONTEXT|LOCATION|STATEMENT";
-    let pattern =
-        format!(r"^\d{{4}}-\S+ \S+ \S+ pid=(\d+) user=(\S*) db=(\S*) app=(.*?) ({levels}):  (.*)$");
-    Regex::new(&pattern).expect("a pattern")
-});
-
-/// `execute sqlx_s_3: …`, `execute <unnamed>: …`, `execute fetch from a/b: …`, `statement: …`.
-static SENT: LazyLock<Regex> =
-    LazyLock::new(|| Regex::new(r"(?s)^(?:statement|execute [^:]*): (.*)$").expect("a pattern"));
+const LEVELS: [&str; 19] = [
+    "LOG",
+    "DETAIL",
+    "STATEMENT",
+    "ERROR",
+    "CONTEXT",
+    "HINT",
+    "QUERY",
+    "LOCATION",
+    "INFO",
+    "NOTICE",
+    "WARNING",
+    "FATAL",
+    "PANIC",
+    "DEBUG",
+    "DEBUG1",
+    "DEBUG2",
+    "DEBUG3",
+    "DEBUG4",
+    "DEBUG5",
+];
 
 /// The size of a page of the file cache.
 const PAGE: u64 = 4_096;
@@ -34,25 +41,47 @@ pub struct Entry {
 }
 
 impl Entry {
+    /// Parses `TIME pid=… user=… db=… app=… LEVEL:  text`. Further lines of the text begin with a tab.
+    ///
+    /// This runs on every line that the server logs, where a regular expression with captures is too slow.
     fn from_line(line: &str) -> Option<Self> {
-        let head = HEAD.captures(line)?;
-        Some(Self {
-            pid: head[1].parse().ok()?,
-            user: head[2].to_owned(),
-            database: head[3].to_owned(),
-            application: head[4].to_owned(),
-            level: head[5].to_owned(),
-            text: head[6].to_owned(),
+        if !line.as_bytes().first()?.is_ascii_digit() {
+            return None;
+        }
+        let mut fields = line.splitn(7, ' ').skip(3);
+        let mut field = |name: &str| fields.next()?.strip_prefix(name);
+        let (pid, user, database, rest) = (
+            field("pid=")?,
+            field("user=")?,
+            field("db=")?,
+            field("app=")?,
+        );
+        rest.match_indices(':').find_map(|(colon, _)| {
+            let (head, tail) = rest.split_at(colon);
+            let text = tail.strip_prefix(":  ")?;
+            let (application, level) = head
+                .rsplit_once(' ')
+                .filter(|(_, level)| LEVELS.contains(level))?;
+            Some(Self {
+                pid: pid.parse().ok()?,
+                user: user.to_owned(),
+                database: database.to_owned(),
+                application: application.to_owned(),
+                level: level.to_owned(),
+                text: text.to_owned(),
+            })
         })
     }
 
     /// The statement this entry shows: one that was sent, or one that an error speaks of.
     pub fn statement(&self) -> Option<&str> {
         match self.level.as_str() {
-            "LOG" => SENT
-                .captures(&self.text)
-                .and_then(|sent| sent.get(1))
-                .map(|sent| sent.as_str()),
+            "LOG" => {
+                // `execute sqlx_s_3: …`, `execute <unnamed>: …`, `execute fetch from a/b: …` or `statement: …`.
+                let (kind, sql) = self.text.split_once(':')?;
+                sql.strip_prefix(' ')
+                    .filter(|_| kind == "statement" || kind.starts_with("execute "))
+            }
             "STATEMENT" => Some(&self.text),
             _ => None,
         }
