@@ -3,7 +3,7 @@
 # Then 400 payments are stuck, and one plan finishes them all. Nothing is deleted and nobody is charged twice.
 #
 # To play it with VHS, run `vhs demo.tape`. The deep tests play it against the real binary without VHS, and
-# `UNSTUCK_FILM=1 cargo test --features deep --test deep the_demo_tape` regenerates docs/demo.cast and the screenshots.
+# `UNSTUCK_FILM=1 cargo test --test deep the_demo_tape` regenerates docs/demo.cast and the screenshots.
 Output demo.gif
 Require unstuck
 

@@ -15,8 +15,12 @@ export RUST_TEST_THREADS="${RUST_TEST_THREADS:-4}"
 # The checks must never connect to a database of the person who runs them.
 unset UNSTUCK_DATABASE_URL PGSERVICE PGHOST PGHOSTADDR PGPORT PGDATABASE PGUSER PGPASSWORD
 
-started=$SECONDS
-step() { printf '\n== %s (%d s)\n' "$1" "$((SECONDS - started))"; }
+# Prints how long the previous step took, and begins the next one.
+step() {
+  [ -z "${step_name:-}" ] || printf '== %s took %d s\n' "$step_name" "$((SECONDS - step_started))"
+  step_name=$1 step_started=$SECONDS
+  printf '\n== %s (at %d s)\n' "$1" "$SECONDS"
+}
 fail() { printf '%s: %s\n' "$0" "$1" >&2; exit 1; }
 
 # Runs the given binary's demo without a terminal. The demo starts its own database, so it must ignore the address below.
@@ -47,8 +51,24 @@ has_compiler || apt_install gcc
 has_postgres || apt_install postgresql
 command -v openssl >/dev/null 2>&1 || apt_install openssl # the tests create certificates with it
 
+# Builds a missing tool without optimisation, which would take longer than it saves.
 cargo_tool() {
   command -v "$1" >/dev/null 2>&1 && return 0
   step "install $1"
-  cargo install --locked --quiet "$@"
+  cargo install --locked --quiet --debug "$1"
+}
+
+# Runs `cargo test` with the given arguments, which must include `--`, and prints the time of each test.
+# It fails if no test ran, so that a filter does not silently outlive a rename.
+run_tests() {
+  # --report-time is unstable. The runner unlocks it for the test binaries only, so nothing is rebuilt.
+  local runner='target."cfg(all())".runner = "env RUSTC_BOOTSTRAP=1"'
+  cargo test --locked --config "$runner" "$@" -Z unstable-options --report-time | {
+    local line ran=0
+    while IFS= read -r line; do
+      printf '%s\n' "$line"
+      [[ $line != 'running '[1-9]* ]] || ran=1
+    done
+    [ "$ran" -eq 1 ] || fail "no test ran for: $*"
+  }
 }

@@ -1,6 +1,6 @@
-//! The second tier, `cargo test --features deep`: what starts processes, kills them, waits, or walks through everything.
+//! The deep tier: tests that start processes, inject faults, wait, or search exhaustively. `.ci/deep` runs them all.
 //!
-//! Its tests are called `deep::…`: `cargo test --features deep deep::races` runs those of one file.
+//! `cargo test --test deep deep::races` runs the tests of one file.
 
 #[cfg(test)]
 #[expect(dead_code, reason = "the other tier uses the rest")]
@@ -11,18 +11,15 @@ mod deep {
     mod agree;
     mod bulk;
     mod citus;
-    mod cli;
     mod cluster;
     mod databases;
     mod drill;
     mod faults;
-    mod first_screen;
     mod handback;
+    mod incidents;
     mod keys;
     mod lab;
-    mod lookup;
     mod lost;
-    mod model;
     mod outage;
     mod own_service;
     mod pages;
@@ -38,11 +35,9 @@ mod deep {
     mod schemas;
     mod second;
     mod shards;
-    mod soak;
     mod standby;
     mod story;
     mod tape;
-    mod team;
     mod terminal;
     mod ticket;
     mod unlucky;

@@ -64,7 +64,7 @@ fn every_test_file_is_declared() {
     for path in paths {
         let module = path.strip_suffix(".rs").unwrap();
         let parent = match module.rsplit_once('/').unwrap() {
-            ("tests", "main" | "deep") => continue,
+            ("tests", "main" | "deep" | "release") => continue,
             ("tests", _) => "tests/main",
             (folder, _) => folder,
         };

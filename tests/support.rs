@@ -26,6 +26,7 @@ pub mod source;
 pub mod store;
 pub mod stripe;
 pub mod tape;
+pub mod team;
 pub mod view;
 pub mod wire;
 

@@ -3,30 +3,33 @@ on:
   push: { branches: [main] }
   pull_request:
   schedule: [{ cron: '17 3 * * *' }]
+  workflow_dispatch:
 
 permissions: { contents: read }
 
 jobs:
   # Every change: lints, docs, quick tests, the demo without a terminal.
+  # Every night and on request, the deep tests follow on the same build.
   run:
     runs-on: ubuntu-latest
-    timeout-minutes: 30
+    timeout-minutes: 60
     steps:
       - uses: actions/checkout@v4
       - uses: dtolnay/rust-toolchain@stable
         with: { components: 'clippy, rustfmt' }
       - uses: Swatinem/rust-cache@v2
       - run: sudo -E env "PATH=$PATH" .ci/run
+      - if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
+        run: sudo -E env "PATH=$PATH" .ci/deep
 
-  # Every night, and before a release: everything else.
-  deep:
-    if: github.event_name == 'schedule'
+  # Every night, and on request before a release: the packages, PostgreSQL 14 and 18, and the soak test.
+  release:
+    if: github.event_name == 'schedule' || github.event_name == 'workflow_dispatch'
     runs-on: ubuntu-latest
     timeout-minutes: 120
     steps:
       - uses: actions/checkout@v4
       - uses: dtolnay/rust-toolchain@stable
-        with: { components: 'clippy, rustfmt' }
       - uses: Swatinem/rust-cache@v2
       - uses: mamba-org/setup-micromamba@v2
-      - run: sudo -E env "PATH=$PATH" .ci/deep
+      - run: sudo -E env "PATH=$PATH" .ci/release

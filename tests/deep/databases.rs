@@ -6,11 +6,11 @@ use std::time::Duration;
 use console::texts::{MORE_TO_TYPE, PHRASE_MATCHES};
 use demo::world::World;
 
-use super::team::{Team, ask, money, world};
 use crate::support::cluster::shared;
 use crate::support::keys::Key;
 use crate::support::seat::step;
 use crate::support::tape::still;
+use crate::support::team::{Team, ask, money, world};
 use crate::support::wire::Wire;
 
 async fn named(name: &str, seed: u64) -> World {

@@ -3,10 +3,8 @@
 mod answers;
 mod checkouts;
 mod contract;
-mod drill;
 mod flavours;
 mod flaws;
-mod incidents;
 mod port;
 mod provider;
 mod recovery;
@@ -16,7 +14,6 @@ mod shop;
 mod stripe;
 mod sweep;
 mod sweepers;
-mod tickets;
 mod town;
 mod verify;
 mod webhooks;

@@ -8,9 +8,9 @@ use std::process::Command;
 use regex::Regex;
 use sqlx::ConnectOptions as _;
 
-use super::team::{Team, ask, world};
 use crate::support::demo::Place;
 use crate::support::pty::Ended;
+use crate::support::team::{Team, ask, world};
 
 const ROOT: &str = env!("CARGO_MANIFEST_DIR");
 

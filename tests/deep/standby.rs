@@ -22,7 +22,6 @@ use store::options::StoreOptions;
 use store::postgres::PgStore;
 use triage::verdict::Cause;
 
-use super::team::Team;
 use crate::support::acting::act;
 use crate::support::cluster;
 use crate::support::command::{Place, Ran};
@@ -30,6 +29,7 @@ use crate::support::keys::Key;
 use crate::support::launch::Launch;
 use crate::support::seat::step;
 use crate::support::store::{Ground, Tables};
+use crate::support::team::Team;
 
 /// The data warning of a standby that is behind its primary.
 const LAGGING: &str = "this standby shows the primary's data";

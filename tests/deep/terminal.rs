@@ -4,16 +4,17 @@ use std::io::Read;
 use std::thread;
 use std::time::Duration;
 
+use demo::world::World;
 use nix::sys::signal::Signal;
 use portable_pty::{MasterPty, PtySize, native_pty_system};
 
-use super::team::{Team, ask, world};
 use crate::support::demo::{Place, wait_for_console};
 use crate::support::keys::Key;
 use crate::support::launch::Launch;
 use crate::support::pty::{Ended, Line, Pty};
 use crate::support::seat::step;
 use crate::support::tape::still;
+use crate::support::team::{Team, ask};
 use crate::support::{PATIENCE, now};
 
 const SIZE: PtySize = PtySize {
@@ -299,11 +300,10 @@ fn assert_cooked(pty: &mut Pty, when: &str) {
     pty.wait_for(&format!("^wrong when {when}: 0$"));
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_dumb_terminal_gets_lines_and_a_full_disk_a_notice() {
-    let world = world("oom-kill", 7).await;
-    world.story().await.unwrap();
-    let team = Team::for_world(&world).await;
+// The tests of `incidents.rs` run the following checks on the incidents that they stage.
+
+pub async fn a_dumb_terminal_gets_lines_and_a_full_disk_a_notice(world: &World) {
+    let team = Team::for_world(world).await;
     let mut dumb = team.console(&[]).env("TERM", "dumb").start();
     dumb.wait_for("CRITICAL: 6 payments stuck");
     assert!(!dumb.transcript().contains(&0x1b));
@@ -323,11 +323,9 @@ async fn a_dumb_terminal_gets_lines_and_a_full_disk_a_notice() {
     );
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn support_gets_the_ticket_screen_and_no_way_out_of_it() {
-    let world = world("tight-fingerprint", 7).await;
+pub async fn support_gets_the_ticket_screen_and_no_way_out_of_it(world: &World) {
     let order = world.story().await.unwrap().records.remove(0).order;
-    let team = Team::for_world(&world).await;
+    let team = Team::for_world(world).await;
     let mut pty = team.at_home(Launch::shell()).size(130, 36).start();
     enter(&pty, "unstuck ticket");
     step(&mut pty, r"data \d s old");
@@ -346,16 +344,13 @@ async fn support_gets_the_ticket_screen_and_no_way_out_of_it() {
     assert!(!pty.screen().contains("2 Stuck"), "{}", pty.screen());
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn no_escape_of_a_database_reaches_the_clipboard() {
-    let world = world("oom-kill", 7).await;
-    world.story().await.unwrap();
+pub async fn no_escape_of_a_database_reaches_the_clipboard(world: &World) {
     ask(
-        &world,
+        world,
         r"UPDATE service_events SET what = what || E'\033[201~\rtouch it'",
     )
     .await;
-    let team = Team::for_world(&world).await;
+    let team = Team::for_world(world).await;
     let mut pty = team.console(&[]).start();
     step(&mut pty, "6 PAYMENTS STUCK");
     pty.press(Key::Char('y'));

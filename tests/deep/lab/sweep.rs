@@ -1,6 +1,7 @@
 //! Live reconciliation against the truth: what the provider took and our books do not show is found without a report, and an
-//! ordinary day raises nothing. On ten seeds.
+//! ordinary day raises nothing. `UNSTUCK_SEED_COUNT` repeats each test on that many seeds.
 
+use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -22,8 +23,11 @@ use store::postgres::PgStore;
 use crate::support::cluster::shared;
 use crate::support::proof::LogGuard;
 use crate::support::scene::{Scene, adapter_at};
+use crate::support::team::setting;
 
-const SEEDS: u64 = 10;
+fn seeds() -> Range<u64> {
+    0..setting("UNSTUCK_SEED_COUNT", 1)
+}
 
 /// So many worlds run at once.
 const WORLDS: usize = 3;
@@ -95,7 +99,7 @@ fn has(found: &[Finding], kind: FindingKind) -> bool {
 async fn on_all_seeds(name: &'static str, done: fn(&[Finding]) -> bool) {
     // One guard for all: reading the log blocks the task, and other worlds' transactions would time out.
     let _log = LogGuard::over(shared().await);
-    let worlds = (0..SEEDS)
+    let worlds = seeds()
         .map(|seed| async move { (seed, Box::pin(compared(name, seed, LIMIT, done)).await) });
     let all: Vec<(u64, Vec<Finding>)> = futures_util::stream::iter(worlds)
         .buffer_unordered(WORLDS)
@@ -133,7 +137,7 @@ async fn an_ordinary_day_has_nothing_to_find() {
         .await;
         assert_eq!(found, [], "seed {seed}");
     };
-    futures_util::stream::iter(0..SEEDS)
+    futures_util::stream::iter(seeds())
         .for_each_concurrent(WORLDS, day)
         .await;
 }

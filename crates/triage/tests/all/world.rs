@@ -23,6 +23,8 @@ mod story;
 mod truth;
 
 use std::collections::BTreeSet;
+use std::sync::Mutex;
+use std::thread;
 
 use dice::Dice;
 use faults::{FAULTS, Fault};
@@ -34,12 +36,12 @@ use triage::case::Case;
 use triage::inquiry::{KeyFile, answer};
 use triage::verdict::{Confidence, Triage};
 
-/// How many histories are judged.
-const HISTORIES: u64 = if cfg!(feature = "deep") {
-    100_000
-} else {
-    10_000
-};
+/// Returns the number of histories to judge. `.ci/deep` raises it.
+fn history_count() -> u64 {
+    std::env::var("UNSTUCK_WORLD_HISTORIES").map_or(10_000, |count| {
+        count.parse().expect("a number of histories")
+    })
+}
 
 /// Set it to a seed to be told its history.
 const SEED: &str = "UNSTUCK_WORLD_SEED";
@@ -102,6 +104,28 @@ fn judge(sources: &Sources, context: &Context) -> (Case, Triage) {
     )
 }
 
+/// Judges the first `count` histories on all cores. `record` gets each seed with its answer and that answer's errors, in any order.
+fn judge_in_parallel(count: u64, record: impl FnMut(u64, Judged, Vec<String>) + Send) {
+    let threads = thread::available_parallelism().map_or(1, usize::from);
+    let record = &Mutex::new(record);
+    thread::scope(|scope| {
+        for first in 0..threads {
+            scope.spawn(move || {
+                for seed in (0..count).skip(first).step_by(threads) {
+                    let judged = Judged::new(seed, None);
+                    let mut wrongs = judged.wrongs();
+                    if seed % 5 == 0 && !judged.is_steady(seed) {
+                        wrongs.push(
+                            "the same evidence in another order has another answer".to_owned(),
+                        );
+                    }
+                    record.lock().unwrap()(seed, judged, wrongs);
+                }
+            });
+        }
+    });
+}
+
 #[test]
 fn no_answer_is_harmful_and_what_can_be_known_is_known() {
     if let Ok(seed) = std::env::var(SEED) {
@@ -116,15 +140,11 @@ fn no_answer_is_harmful_and_what_can_be_known_is_known() {
     }
     let (mut decidable, mut right, mut failed) = (0, 0, Vec::new());
     let (mut verdicts, mut rows) = (BTreeSet::new(), BTreeSet::new());
-    for seed in 0..HISTORIES {
-        let judged = Judged::new(seed, None);
+    let histories = history_count();
+    judge_in_parallel(histories, |seed, judged, wrongs| {
         if judged.is_decidable() {
             decidable += 1;
             right += u64::from(judged.triage.confidence == Confidence::High && judged.is_right());
-        }
-        let mut wrongs = judged.wrongs();
-        if seed % 5 == 0 && !judged.is_steady(seed) {
-            wrongs.push("the same evidence in another order has another answer".to_owned());
         }
         if !wrongs.is_empty() {
             if failed.len() < TOLD {
@@ -138,13 +158,13 @@ fn no_answer_is_harmful_and_what_can_be_known_is_known() {
         }
         verdicts.insert(judged.triage.verdict);
         rows.extend(judged.decisions().map(|(_, decision)| decision.row));
-    }
+    });
     println!(
-        "{HISTORIES} histories; of {decidable} that can be decided {right} are answered right with HIGH"
+        "{histories} histories; of {decidable} that can be decided {right} are answered right with HIGH"
     );
     assert!(failed.is_empty(), "{} histories: {failed:#?}", failed.len());
     assert!(
-        decidable * 10 > HISTORIES,
+        decidable * 10 > histories,
         "too few histories can be decided: {decidable}"
     );
     assert!(
@@ -171,7 +191,7 @@ fn each_fault_put_back_on_purpose_is_found() {
         .map(|(fault, _)| {
             format!(
                 "{fault:?} is shown by {:?}",
-                (0..HISTORIES).find(|seed| is_case(fault, *seed))
+                (0..history_count()).find(|seed| is_case(fault, *seed))
             )
         })
         .collect();

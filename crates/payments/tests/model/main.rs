@@ -15,6 +15,8 @@
 //!
 //! Approval is left out: it only forbids more.
 
+#![cfg(test)]
+
 mod console;
 mod decide;
 mod explore;

@@ -4,10 +4,9 @@
 use std::fs;
 use std::time::Duration;
 
-use demo::incident::{self, StuckRecord, Truth};
+use demo::incident::{StuckRecord, Truth};
 use demo::provider::ChargeStatus;
-use demo::traffic::TrafficRate;
-use demo::world::{World, WorldOptions};
+use demo::world::World;
 use mapping::question::Question;
 use serde_json::Value;
 use sqlx::ConnectOptions as _;
@@ -16,30 +15,17 @@ use store::postgres::PgStore;
 use tempfile::TempDir;
 use unstuck::demo::lab_policy;
 
-use crate::support::cluster::shared;
 use crate::support::launch::binary;
-use crate::support::proof::LogGuard;
 
 /// A world whose story is told, and a desk of support on it.
-struct Desk {
-    world: World,
+struct Desk<'w> {
+    world: &'w World,
     records: Vec<StuckRecord>,
     folder: TempDir,
-    _log: LogGuard,
 }
 
-impl Desk {
-    async fn at(name: &str) -> Self {
-        Box::pin(Self::in_world(WorldOptions::quiet(Some(
-            incident::find(name).unwrap(),
-        ))))
-        .await
-    }
-
-    async fn in_world(options: WorldOptions) -> Self {
-        let cluster = shared().await;
-        let log = LogGuard::over(cluster);
-        let world = World::start_in(cluster, options).await.unwrap();
+impl<'w> Desk<'w> {
+    async fn at(world: &'w World) -> Self {
         let records = world.story().await.unwrap().records;
         let folder = tempfile::tempdir().unwrap();
         let config = format!(
@@ -54,7 +40,6 @@ impl Desk {
             world,
             records,
             folder,
-            _log: log,
         }
     }
 
@@ -182,9 +167,8 @@ fn twice(
     }
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn keys_that_a_cron_removed() {
-    let desk = Box::pin(Desk::at("cron-deletes-keys")).await;
+pub async fn keys_that_a_cron_removed(world: &World) {
+    let desk = Box::pin(Desk::at(world)).await;
     Box::pin(
         desk.answers(|record, charges| match (record.truth, charges) {
             (Truth::ChargedTwice, 2) => ("charged_twice", Some("record_deleted")),
@@ -201,16 +185,14 @@ async fn keys_that_a_cron_removed() {
     );
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_new_key_for_every_attempt() {
-    let desk = Box::pin(Desk::at("key-per-attempt")).await;
+pub async fn a_new_key_for_every_attempt(world: &World) {
+    let desk = Box::pin(Desk::at(world)).await;
     Box::pin(desk.answers(twice("new_key_per_attempt", "charged_once"))).await;
     desk.others("new_key_per_attempt").await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_time_out_that_was_taken_for_a_failure() {
-    let desk = Box::pin(Desk::at("timeout-as-failed")).await;
+pub async fn a_time_out_that_was_taken_for_a_failure(world: &World) {
+    let desk = Box::pin(Desk::at(world)).await;
     Box::pin(desk.answers(twice("timeout_marked_failed", "paid_not_recorded"))).await;
     assert_eq!(
         desk.others("timeout_marked_failed").await.len(),
@@ -218,22 +200,19 @@ async fn a_time_out_that_was_taken_for_a_failure() {
     );
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn keys_that_expired_too_early() {
-    let desk = Box::pin(Desk::at("key-expired")).await;
+pub async fn keys_that_expired_too_early(world: &World) {
+    let desk = Box::pin(Desk::at(world)).await;
     Box::pin(desk.answers(twice("key_expired", "charged_once"))).await;
     desk.others("key_expired").await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn honest_retries_that_were_refused() {
-    let desk = Box::pin(Desk::at("tight-fingerprint")).await;
+pub async fn honest_retries_that_were_refused(world: &World) {
+    let desk = Box::pin(Desk::at(world)).await;
     Box::pin(desk.answers(twice("new_key_per_attempt", "charged_once"))).await;
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_answer_that_reached_another_tenant() {
-    let desk = Box::pin(Desk::at("global-key")).await;
+pub async fn an_answer_that_reached_another_tenant(world: &World) {
+    let desk = Box::pin(Desk::at(world)).await;
     assert!(!desk.records.is_empty());
     for record in &desk.records {
         let (code, said) = desk.asked(&[&record.order, "--lookup", "--json"]).await;
@@ -249,9 +228,8 @@ async fn an_answer_that_reached_another_tenant() {
     }
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_slow_provider_charges_nobody_twice() {
-    let desk = Box::pin(Desk::at("slow-provider")).await;
+pub async fn a_slow_provider_charges_nobody_twice(world: &World) {
+    let desk = Box::pin(Desk::at(world)).await;
     assert!(!desk.records.is_empty());
     for record in &desk.records {
         let (code, said) = desk.asked(&[&record.order, "--lookup", "--json"]).await;
@@ -267,17 +245,8 @@ async fn a_slow_provider_charges_nobody_twice() {
 }
 
 /// On a day with retries, refusals and declined cards nobody was charged twice, and no cause finds anybody.
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_ordinary_day_charges_nobody_twice() {
-    let (lease, provider_timeout) = (Duration::from_mins(2), Duration::from_mins(1));
-    let calm = WorldOptions::quiet(Some(incident::find("calm").unwrap()));
-    let options = WorldOptions {
-        traffic: TrafficRate::PerSecond(4),
-        lease,
-        provider_timeout,
-        ..calm
-    };
-    let desk = Box::pin(Desk::in_world(options)).await;
+pub async fn an_ordinary_day_charges_nobody_twice(world: &World) {
+    let desk = Box::pin(Desk::at(world)).await;
     let mut admin = desk.world.admin_options().connect().await.unwrap();
     // Some of each kind: paid at once, paid after a retry, declined.
     let some = "SELECT order_id, scope FROM (
@@ -317,9 +286,8 @@ async fn an_ordinary_day_charges_nobody_twice() {
 }
 
 /// Before anybody asked the provider nothing is promised, and what cannot be found says so.
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn without_a_look_up_nobody_is_told_that_all_is_well() {
-    let desk = Box::pin(Desk::at("oom-kill")).await;
+pub async fn without_a_look_up_nobody_is_told_that_all_is_well(world: &World) {
+    let desk = Box::pin(Desk::at(world)).await;
     let record = desk
         .records
         .iter()

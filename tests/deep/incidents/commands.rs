@@ -1,20 +1,8 @@
 //! The commands against a world with a live incident.
 
-use demo::incident;
-use demo::world::{World, WorldOptions};
+use demo::world::World;
 
-use crate::support::cluster::shared;
 use crate::support::command::Place;
-use crate::support::proof::LogGuard;
-
-async fn world() -> World {
-    let story = incident::find("oom-kill").unwrap();
-    let world = World::start_in(shared().await, WorldOptions::quiet(Some(story)))
-        .await
-        .unwrap();
-    world.story().await.unwrap();
-    world
-}
 
 const CONFIG: &str = r#"
 [environments.demo]
@@ -34,10 +22,7 @@ webhooks = 1000
 pending = 1000
 "#;
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn check_show_and_doctor_tell_of_an_incident() {
-    let _log = LogGuard::over(shared().await);
-    let world = world().await;
+pub async fn check_show_and_doctor_tell_of_an_incident(world: &World) {
     let record = world.story().await.unwrap().records[0].clone();
     let place = Place::new()
         .file("unstuck.toml", CONFIG)
@@ -110,5 +95,4 @@ async fn check_show_and_doctor_tell_of_an_incident() {
         assert!(doctor.said.contains(line), "{line} in\n{}", doctor.said);
     }
     assert_eq!(doctor.code, 1);
-    world.shutdown().await.unwrap();
 }

@@ -4,9 +4,8 @@
 use std::collections::BTreeSet;
 use std::time::Duration;
 
-use demo::incident::{self, Ended, Story, Truth};
-use demo::traffic::TrafficRate;
-use demo::world::{World, WorldOptions};
+use demo::incident::{Ended, Story, Truth};
+use demo::world::World;
 use monitor::alarm::{self, Assessment, Level, Normals};
 use monitor::snapshot::{Signal, Snapshot};
 use payments::ids::RecordId;
@@ -17,32 +16,18 @@ use store::options::StoreOptions;
 use store::postgres::PgStore;
 use unstuck::demo::lab_policy;
 
-use crate::support::cluster::shared;
-use crate::support::proof::LogGuard;
-
 /// Longer than any rule waits for its turn on a busy machine.
 const LIMIT: Duration = Duration::from_mins(3);
 
 /// A world and a console's store on it.
-struct Seat {
-    world: World,
+struct Seat<'w> {
+    world: &'w World,
     story: Story,
     store: PgStore,
-    _log: LogGuard,
 }
 
-impl Seat {
-    async fn at(name: &str) -> Self {
-        Box::pin(Self::in_world(WorldOptions::quiet(Some(
-            incident::find(name).unwrap(),
-        ))))
-        .await
-    }
-
-    async fn in_world(options: WorldOptions) -> Self {
-        let cluster = shared().await;
-        let log = LogGuard::over(cluster);
-        let world = World::start_in(cluster, options).await.unwrap();
+impl<'w> Seat<'w> {
+    async fn at(world: &'w World) -> Self {
         let story = world.story().await.unwrap();
         let mut options = StoreOptions::new(world.console_options());
         options.policy = lab_policy();
@@ -55,7 +40,6 @@ impl Seat {
             world,
             story,
             store,
-            _log: log,
         }
     }
 
@@ -205,18 +189,8 @@ fn count(snapshot: &Snapshot, signal: Signal) -> u64 {
     snapshot.signal_count(signal).unwrap().count.least()
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_ordinary_day_raises_nothing() {
-    let calm = incident::find("calm").unwrap();
-    // However busy the machine is: a call that takes long on its account is not a stuck payment.
-    let (lease, provider_timeout) = (Duration::from_mins(2), Duration::from_mins(1));
-    let options = WorldOptions {
-        traffic: TrafficRate::PerSecond(4),
-        lease,
-        provider_timeout,
-        ..WorldOptions::quiet(Some(calm))
-    };
-    let seat = Box::pin(Seat::in_world(options)).await;
+pub async fn an_ordinary_day_raises_nothing(world: &World) {
+    let seat = Box::pin(Seat::at(world)).await;
     let mut looks = 0;
     let refused = "SELECT count(*) FROM api_requests WHERE status = 422";
     while looks < 12 || seat.number(refused).await == 0 {
@@ -233,12 +207,10 @@ async fn an_ordinary_day_raises_nothing() {
         "with traffic"
     );
     assert_eq!(seat.not_yet().await, Vec::<String>::new());
-    seat.world.shutdown().await.unwrap();
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn payload_reuse_is_a_wave_of_422_and_says_whose() {
-    let seat = Box::pin(Seat::at("payload-reuse")).await;
+pub async fn payload_reuse_is_a_wave_of_422_and_says_whose(world: &World) {
+    let seat = Box::pin(Seat::at(world)).await;
     let (snapshot, alarms) = seat.named(&["24 requests refused"]).await;
     let means = alarm::assess(&snapshot, &Normals::new())
         .alarms
@@ -257,9 +229,8 @@ async fn payload_reuse_is_a_wave_of_422_and_says_whose() {
     );
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn cron_deletes_keys_is_a_lost_record_and_a_second_charge() {
-    let seat = Box::pin(Seat::at("cron-deletes-keys")).await;
+pub async fn cron_deletes_keys_is_a_lost_record_and_a_second_charge(world: &World) {
+    let seat = Box::pin(Seat::at(world)).await;
     let (snapshot, _) = seat
         .named(&["4 payments have lost their records", "pending too long"])
         .await;
@@ -293,14 +264,17 @@ async fn cron_deletes_keys_is_a_lost_record_and_a_second_charge() {
         .count();
     assert!(cron > 0, "what changed names the cron");
     assert_eq!(seat.not_yet().await, ["OneChargeEach", "RecordsKept"]);
+}
+
+pub async fn refunds_do_not_restore_deleted_records(world: &World) {
+    let seat = Box::pin(Seat::at(world)).await;
     seat.refund_the_doubles().await;
     // What was removed does not come back: that is the point.
     assert_eq!(seat.not_yet().await, ["RecordsKept"]);
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn key_per_attempt_is_an_order_with_several_keys() {
-    let seat = Box::pin(Seat::at("key-per-attempt")).await;
+pub async fn key_per_attempt_is_an_order_with_several_keys(world: &World) {
+    let seat = Box::pin(Seat::at(world)).await;
     let (snapshot, _) = seat
         .named(&[
             "4 orders were sent with several keys",
@@ -314,9 +288,8 @@ async fn key_per_attempt_is_an_order_with_several_keys() {
     assert!(seat.not_yet().await.contains(&"OneChargeEach".to_owned()));
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn timeout_as_failed_is_a_failure_that_nobody_told() {
-    let seat = Box::pin(Seat::at("timeout-as-failed")).await;
+pub async fn timeout_as_failed_is_a_failure_that_nobody_told(world: &World) {
+    let seat = Box::pin(Seat::at(world)).await;
     let (snapshot, alarms) = seat
         .named(&[
             "4 payments were marked failed",
@@ -332,6 +305,10 @@ async fn timeout_as_failed_is_a_failure_that_nobody_told() {
         "the worst comes first: {alarms:?}"
     );
     assert_eq!(seat.not_yet().await, ["OneChargeEach", "BooksAgree"]);
+}
+
+pub async fn refunds_do_not_correct_a_failed_payment(world: &World) {
+    let seat = Box::pin(Seat::at(world)).await;
     seat.refund_the_doubles().await;
     assert_eq!(
         seat.not_yet().await,
@@ -340,9 +317,8 @@ async fn timeout_as_failed_is_a_failure_that_nobody_told() {
     );
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_global_key_is_an_answer_from_another_scope() {
-    let seat = Box::pin(Seat::at("global-key")).await;
+pub async fn a_global_key_is_an_answer_from_another_scope(world: &World) {
+    let seat = Box::pin(Seat::at(world)).await;
     let (snapshot, alarms) = seat
         .named(&["3 requests got another client's response"])
         .await;
@@ -350,9 +326,8 @@ async fn a_global_key_is_an_answer_from_another_scope() {
     assert_eq!(alarms.len(), 1, "nothing else is wrong: {alarms:?}");
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_tight_fingerprint_is_honest_retries_refused() {
-    let seat = Box::pin(Seat::at("tight-fingerprint")).await;
+pub async fn a_tight_fingerprint_is_honest_retries_refused(world: &World) {
+    let seat = Box::pin(Seat::at(world)).await;
     let words = [
         "3 keys were refused although",
         "2 orders were paid more than once",
@@ -369,9 +344,8 @@ async fn a_tight_fingerprint_is_honest_retries_refused() {
     );
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_short_lease_is_named_with_the_workers_it_put_on_one_charge() {
-    let seat = Box::pin(Seat::at("short-lease")).await;
+pub async fn a_short_lease_is_named_with_the_workers_it_put_on_one_charge(world: &World) {
+    let seat = Box::pin(Seat::at(world)).await;
     let (snapshot, _) = seat
         .named(&["3 leases were shorter", "3 records stuck"])
         .await;
@@ -386,9 +360,8 @@ async fn a_short_lease_is_named_with_the_workers_it_put_on_one_charge() {
     assert!(seat.not_yet().await.contains(&"NothingStuck".to_owned()));
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn an_expired_key_is_a_lost_record_and_an_order_paid_twice() {
-    let seat = Box::pin(Seat::at("key-expired")).await;
+pub async fn an_expired_key_is_a_lost_record_and_an_order_paid_twice(world: &World) {
+    let seat = Box::pin(Seat::at(world)).await;
     let (snapshot, _) = seat
         .named(&["lost their records", "2 orders were paid more than once"])
         .await;
@@ -400,13 +373,16 @@ async fn an_expired_key_is_a_lost_record_and_an_order_paid_twice() {
         breached(&snapshot, "I5").is_superset(&seat.orders(&[Truth::ChargedTwice, Truth::Charged]))
     );
     assert_eq!(seat.not_yet().await, ["OneChargeEach"]);
+}
+
+pub async fn refunds_end_the_incident(world: &World) {
+    let seat = Box::pin(Seat::at(world)).await;
     seat.refund_the_doubles().await;
     assert_eq!(seat.not_yet().await, Vec::<String>::new());
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_lost_webhook_is_unknown_payments_and_no_event() {
-    let seat = Box::pin(Seat::at("lost-webhook")).await;
+pub async fn a_lost_webhook_is_unknown_payments_and_no_event(world: &World) {
+    let seat = Box::pin(Seat::at(world)).await;
     let (snapshot, _) = seat
         .named(&["4 records stuck", "4 payments with unknown outcome"])
         .await;
@@ -419,9 +395,8 @@ async fn a_lost_webhook_is_unknown_payments_and_no_event() {
     assert!(seat.not_yet().await.contains(&"BooksAgree".to_owned()));
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn orphan_charges_are_named_by_ref_and_amount() {
-    let seat = Box::pin(Seat::at("orphan-charges")).await;
+pub async fn orphan_charges_are_named_by_ref_and_amount(world: &World) {
+    let seat = Box::pin(Seat::at(world)).await;
     let (snapshot, alarms) = seat.named(&["3 charges in the settlement reports"]).await;
     let report = snapshot
         .rules
@@ -450,9 +425,8 @@ async fn orphan_charges_are_named_by_ref_and_amount() {
     assert_eq!(seat.not_yet().await, ["NoOrphan"]);
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_carrier_that_is_down_is_a_saga_past_its_pivot() {
-    let seat = Box::pin(Seat::at("shipment-down")).await;
+pub async fn a_carrier_that_is_down_is_a_saga_past_its_pivot(world: &World) {
+    let seat = Box::pin(Seat::at(world)).await;
     let (snapshot, alarms) = seat.named(&["4 paid orders have stalled"]).await;
     assert_eq!(breached(&snapshot, "I13"), seat.orders(&[Truth::Charged]));
     assert_eq!(alarms.len(), 1, "the payments are fine: {alarms:?}");

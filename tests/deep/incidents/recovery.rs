@@ -1,28 +1,17 @@
 //! A drill can be practised to its end with what a world has: two logins, the demo's times, a recoverer whose sweep is off.
 
-use demo::incident::{self, Ended, Truth};
-use demo::world::{World, WorldOptions};
+use demo::incident::{Ended, Truth};
+use demo::world::World;
 use guard::log::Outcome;
 use payments::ids::RecordId;
 
 use crate::support::PATIENCE;
-use crate::support::cluster::shared;
 use crate::support::handing::Two;
-use crate::support::proof::LogGuard;
 use crate::support::scene::Stuck;
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn every_record_of_oom_kill_can_be_finished_by_two_people() {
-    let cluster = shared().await;
-    let _log = LogGuard::over(cluster);
-    let world = World::start_in(
-        cluster,
-        WorldOptions::quiet(Some(incident::find("oom-kill").unwrap())),
-    )
-    .await
-    .unwrap();
+pub async fn every_record_of_oom_kill_can_be_finished_by_two_people(world: &World) {
     let story = world.story().await.unwrap();
-    let mut two = Two::in_world(&world).await;
+    let mut two = Two::in_world(world).await;
     for record in &story.records {
         let id = RecordId::new(&record.scope, &record.key);
         let stuck = Stuck {
@@ -65,5 +54,4 @@ async fn every_record_of_oom_kill_can_be_finished_by_two_people() {
     for (ending, ended) in world.endings().await.unwrap() {
         assert_eq!(ended, Ended::Well, "{}", ending.sentence());
     }
-    world.shutdown().await.unwrap();
 }

@@ -4,14 +4,13 @@
 use std::time::Duration;
 
 use demo::incident::{self, StuckRecord, Truth};
-use demo::traffic::TrafficRate;
-use demo::world::{World, WorldOptions};
+use demo::world::World;
 use regex::Regex;
 use tokio::task::block_in_place;
 
-use super::team::{Team, ask, money, setting, world};
-use crate::support::cluster::shared;
+use super::staged::StagedIncident;
 use crate::support::pty::Pty;
+use crate::support::team::{Team, ask, money, setting, world};
 
 /// Longer than any rule waits for its turn on a busy machine.
 const LIMIT: Duration = Duration::from_mins(2);
@@ -85,8 +84,8 @@ fn shown(console: &mut Pty, words: &[String]) -> String {
 }
 
 /// Two deploys that did nothing, in the minutes before.
-async fn deploy_innocently(world: &World, seed: u64) {
-    let mut dice = fastrand::Rng::with_seed(seed);
+pub async fn deploy_innocently(world: &World) {
+    let mut dice = fastrand::Rng::with_seed(world.options().seed);
     for _ in 0..2 {
         let what = format!(
             "{} {}.0",
@@ -105,24 +104,14 @@ async fn deploy_innocently(world: &World, seed: u64) {
     }
 }
 
-async fn compare(told: &Told, seed: u64) {
-    const CLOCK: &str = "SELECT (extract(epoch FROM clock_timestamp())::bigint % 86400)";
-    let mut options = WorldOptions {
-        seed,
-        ..WorldOptions::quiet(incident::find(told.incident).ok())
-    };
-    // While several demos start, an ordinary call can take longer than the two seconds of their timeout, which would spoil
-    // the incident. The incidents that are about that timeout keep it.
-    if !["slow-provider", "timeout-as-failed"].contains(&told.incident) {
-        options.provider_timeout = Duration::from_secs(5);
-    }
-    let world = Box::pin(World::start_in(shared().await, options))
-        .await
-        .unwrap();
-    let began: i64 = ask(&world, CLOCK).await[0].parse().unwrap();
-    deploy_innocently(&world, seed).await;
+pub async fn shows_number_money_since_cause_and_key(world: &StagedIncident) {
+    let (began, ended) = (world.began, world.ended);
+    let (name, seed) = (world.options().incident.unwrap().name, world.options().seed);
+    let told = TOLD
+        .iter()
+        .find(|told| told.incident == name)
+        .expect("every incident but the calm day has its row");
     let story = world.story().await.unwrap();
-    let ended: i64 = ask(&world, CLOCK).await[0].parse().unwrap();
     let counted: Vec<_> = story
         .records
         .iter()
@@ -130,7 +119,7 @@ async fn compare(told: &Told, seed: u64) {
         .collect();
     let count = match counted.len() {
         0 => ask(
-            &world,
+            world,
             "SELECT count(*) FROM api_requests WHERE status = 422",
         )
         .await
@@ -138,14 +127,14 @@ async fn compare(told: &Told, seed: u64) {
         count => count.to_string(),
     };
     let guilty = "SELECT what FROM service_events WHERE kind IN ('deploy', 'config') AND who <> 'innocent' ORDER BY id";
-    let mut words = ask(&world, &format!("{guilty} LIMIT 1")).await;
+    let mut words = ask(world, &format!("{guilty} LIMIT 1")).await;
     words.extend([
         format!("{count} {}", told.what),
         money(counted),
         told.why.to_owned(),
     ]);
     words.extend(told.advice.iter().copied().map(str::to_owned));
-    let team = Team::for_world(&world).await;
+    let team = Team::for_world(world).await;
     let screen = shown(&mut team.console(&[]).start(), &words);
     println!("{}, seed {seed}:\n{screen}", told.incident);
 
@@ -166,27 +155,34 @@ async fn compare(told: &Told, seed: u64) {
     );
     let blamed = Regex::new(r"\d payments? .*(search|mailer|catalogue)").unwrap();
     assert!(!blamed.is_match(&screen), "{screen}");
-    world.shutdown().await.unwrap();
 }
 
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn every_incident_shows_number_money_since_cause_and_key() {
-    assert_eq!(
-        TOLD.len() + 1,
-        incident::ALL.len(),
-        "every incident but the calm day has its row"
+pub async fn without_the_events_no_cause_is_invented(world: &World) {
+    let story = world.story().await.unwrap();
+    ask(
+        world,
+        "UPDATE service_events SET at = at - interval '1 day' WHERE who <> 'innocent'",
+    )
+    .await;
+    let team = Team::for_world(world).await;
+    let screen = shown(
+        &mut team.console(&[]).start(),
+        &[money(&story.records), "no common cause found".into()],
     );
-    let (seed, mut failed) = (setting("UNSTUCK_SEED", 11), Vec::new());
-    for some in TOLD.chunks(3) {
-        let tasks: Vec<_> = some
-            .iter()
-            .map(|told| (told.incident, tokio::spawn(compare(told, seed))))
-            .collect();
-        for (incident, task) in tasks {
-            failed.extend(task.await.err().map(|_| incident));
-        }
-    }
-    assert_eq!(failed, [""; 0]);
+    assert!(!screen.contains("killed"), "{screen}");
+}
+
+pub async fn a_calm_day_shows_no_alarm(world: &World) {
+    let team = Team::for_world(world).await;
+    let mut console = team.console(&[]).start();
+    console.wait_for("Nothing stuck, nothing unknown");
+    // Whatever is red or amber has this sign too.
+    let watched = Duration::from_secs(setting("UNSTUCK_CALM_SECONDS", 45));
+    let alarm = console.wait_until(watched, |view| {
+        Some(view.text()).filter(|text| text.contains('!'))
+    });
+    assert!(alarm.is_err(), "{}", alarm.unwrap());
+    console.wait_for("Nothing stuck, nothing unknown");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -209,52 +205,4 @@ async fn two_incidents_at_once_are_both_named() {
         let team = Team::for_world(&world).await;
         println!("{}", shown(&mut team.console(&[]).start(), &words));
     }
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn without_the_events_no_cause_is_invented() {
-    let seed = setting("UNSTUCK_SEED", 11);
-    let world = world("oom-kill", seed).await;
-    let story = world.story().await.unwrap();
-    ask(
-        &world,
-        "UPDATE service_events SET at = at - interval '1 day'",
-    )
-    .await;
-    deploy_innocently(&world, seed).await;
-    let team = Team::for_world(&world).await;
-    let screen = shown(
-        &mut team.console(&[]).start(),
-        &[money(&story.records), "no common cause found".into()],
-    );
-    assert!(!screen.contains("killed"), "{screen}");
-}
-
-#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_calm_day_shows_no_alarm() {
-    // However busy the machine is: a call that takes long on its account is not a stuck payment.
-    let (lease, provider_timeout, traffic) = (
-        Duration::from_mins(2),
-        Duration::from_mins(1),
-        TrafficRate::PerSecond(4),
-    );
-    let options = WorldOptions {
-        traffic,
-        lease,
-        provider_timeout,
-        ..WorldOptions::quiet(incident::find("calm").ok())
-    };
-    let world = Box::pin(World::start_in(shared().await, options))
-        .await
-        .unwrap();
-    let team = Team::for_world(&world).await;
-    let mut console = team.console(&[]).start();
-    console.wait_for("Nothing stuck, nothing unknown");
-    // Whatever is red or amber has this sign too.
-    let watched = Duration::from_secs(setting("UNSTUCK_CALM_SECONDS", 45));
-    let alarm = console.wait_until(watched, |view| {
-        Some(view.text()).filter(|text| text.contains('!'))
-    });
-    assert!(alarm.is_err(), "{}", alarm.unwrap());
-    console.wait_for("Nothing stuck, nothing unknown");
 }

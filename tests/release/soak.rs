@@ -15,11 +15,11 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
 use tokio::time::{Instant, sleep};
 
-use super::team::{Team, ask, setting};
 use crate::support::cluster::shared;
 use crate::support::keys::Key;
 use crate::support::pty::Pty;
 use crate::support::scene::{Console, Scene, adapter_at};
+use crate::support::team::{Team, ask, setting};
 
 /// The hour before the console starts, at 4 orders a second.
 async fn sold_for_an_hour(world: &World) {

@@ -1,0 +1,137 @@
+//! An incident leaves the rows and charges that it describes, and its seed determines them.
+
+use demo::incident::Truth;
+use demo::provider::ChargeStatus;
+use demo::world::World;
+use sqlx::{ConnectOptions, Row};
+
+use crate::support::cluster::shared;
+use crate::support::team::world;
+
+/// What a story left in the database and at the provider, without times.
+async fn payment_rows(world: &World) -> Vec<String> {
+    world.story().await.unwrap();
+    let mut connection = world.admin_options().connect().await.unwrap();
+    let rows = sqlx::query(
+        "SELECT concat_ws(' ', p.scope, p.key, p.order_id, k.status, k.recovery_point, k.attempt, k.provider_ref, p.status, p.amount, p.currency) AS line, p.order_id
+         FROM payments p LEFT JOIN idempotency_keys k USING (scope, key) ORDER BY p.order_id, p.created_at",
+    )
+    .fetch_all(&mut connection)
+    .await
+    .unwrap();
+    rows.iter()
+        .map(|row| {
+            let order: String = row.get("order_id");
+            let charges: Vec<String> = world
+                .provider()
+                .charges(&order)
+                .iter()
+                .map(|c| format!("{} {:?}", c.id, c.status))
+                .collect();
+            format!("{} | {}", row.get::<String, _>("line"), charges.join(", "))
+        })
+        .collect()
+}
+
+pub async fn oom_kill_leaves_records_stuck_that_the_provider_knows_about(world: &World) {
+    let story = world.story().await.unwrap();
+    assert_eq!(story.records.len(), 6);
+    let mut connection = world.admin_options().connect().await.unwrap();
+    for stuck in &story.records {
+        let row = sqlx::query(
+            "SELECT k.recovery_point, k.attempt, p.status, p.amount FROM idempotency_keys k JOIN payments p USING (scope, key)
+             WHERE k.scope = $1 AND k.key = $2 AND k.status = 'processing' AND k.locked_until < now()",
+        )
+        .bind(&stuck.scope)
+        .bind(&stuck.key)
+        .fetch_one(&mut connection)
+        .await
+        .unwrap();
+        assert!(["provider_called", "charged"].contains(&row.get("recovery_point")));
+        assert!(["pending", "unknown"].contains(&row.get("status")));
+        assert_eq!(
+            (row.get::<i32, _>("attempt"), row.get::<i64, _>("amount")),
+            (1, stuck.amount)
+        );
+        let charges = world.provider().charges(&stuck.order);
+        match stuck.truth {
+            Truth::Charged => {
+                assert!(charges.len() == 1 && charges[0].status == ChargeStatus::Succeeded);
+            }
+            Truth::Declined => {
+                assert!(charges.len() == 1 && charges[0].status == ChargeStatus::Failed);
+            }
+            Truth::Absent => assert!(charges.is_empty()),
+            Truth::Open | Truth::ChargedTwice => panic!("nothing is open or doubled in this story"),
+        }
+    }
+    let conflicts: i64 = sqlx::query_scalar("SELECT count(*) FROM api_requests WHERE status = 409")
+        .fetch_one(&mut connection)
+        .await
+        .unwrap();
+    assert_eq!(conflicts, 12);
+    assert!(
+        world
+            .provider()
+            .access_log()
+            .iter()
+            .all(|access| access.client.starts_with("payment-service/"))
+    );
+}
+
+pub async fn slow_provider_leaves_unknown_payments(world: &World) {
+    let story = world.story().await.unwrap();
+    let mut connection = world.admin_options().connect().await.unwrap();
+    let unknown: i64 = sqlx::query_scalar(
+        "SELECT count(*) FROM payments p JOIN idempotency_keys k USING (scope, key)
+         WHERE p.status = 'unknown' AND k.status = 'processing' AND k.recovery_point = 'provider_called'",
+    )
+    .fetch_one(&mut connection)
+    .await
+    .unwrap();
+    assert_eq!(usize::try_from(unknown).unwrap(), story.records.len());
+    let timeouts: i64 =
+        sqlx::query_scalar("SELECT count(*) FROM provider_calls WHERE outcome = 'timeout'")
+            .fetch_one(&mut connection)
+            .await
+            .unwrap();
+    assert_eq!(usize::try_from(timeouts).unwrap(), story.records.len());
+    for truth in [Truth::Charged, Truth::Declined, Truth::Open, Truth::Absent] {
+        assert!(
+            story.records.iter().any(|stuck| stuck.truth == truth),
+            "{truth:?}"
+        );
+    }
+}
+
+/// Stages the incident a second time, while `world` is still staging it, and compares the two.
+pub async fn the_same_seed_gives_the_same_rows(world: &World) {
+    let repeat = async {
+        let options = world.options().clone();
+        let second = Box::pin(World::start_in(shared().await, options))
+            .await
+            .unwrap();
+        let rows = payment_rows(&second).await;
+        second.shutdown().await.unwrap();
+        rows
+    };
+    let (first, second) = tokio::join!(payment_rows(world), repeat);
+    assert_eq!(first, second);
+    assert_eq!(
+        first.is_empty(),
+        world.options().incident.unwrap().name == "calm"
+    );
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_calm_day_without_traffic_has_no_payments() {
+    the_same_seed_gives_the_same_rows(&world("calm", 7).await).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn another_seed_gives_other_payments() {
+    let rows = async |seed| payment_rows(&world("oom-kill", seed).await).await;
+    let (one, other) = tokio::join!(rows(7), rows(8));
+    assert!(one[0].contains("ord_88213"), "{one:#?}");
+    assert!(one.iter().zip(&other).all(|(one, other)| one != other));
+}
