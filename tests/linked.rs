@@ -1,6 +1,5 @@
 //! Look-ups on a shop that has its own ids, metadata names and accounts: PostgreSQL, and the Stripe adapter over HTTP.
 
-mod account;
 mod calibration;
 mod objects;
 mod ownership;
@@ -11,13 +10,14 @@ use engine::ask_provider::ask_about;
 use payments::evidence::{Absence, Evidence, LookupOutcome};
 use payments::ids::{Operator, RecordId};
 use payments::query::Query;
-use provider::{HttpProvider, Limits};
+use provider::HttpProvider;
+use serde_json::{Value, json};
 use store::postgres::PgStore;
 
 use crate::support::acting::described;
 use crate::support::command::Place;
 use crate::support::store::{Ground, Tables};
-use account::Account;
+use crate::support::stripe::{Stripe, seconds_ago, with_fields};
 
 const TABLES: &str = "
     CREATE SCHEMA shop;
@@ -55,7 +55,7 @@ const MAPPING: &str = r#"
 /// Everything costs EUR 49.00 here. Payment N is for order 100 + N, whose code is `CODE-N`, and has the token `token-N`.
 struct Shop {
     ground: Ground,
-    account: Account,
+    stripe: Stripe,
     store: PgStore,
 }
 
@@ -67,7 +67,7 @@ impl Shop {
         options.mapping = Some(Arc::new(described(MAPPING)));
         Self {
             ground,
-            account: Account::start().await,
+            stripe: Stripe::start().await,
             store: PgStore::new(options),
         }
     }
@@ -81,14 +81,30 @@ impl Shop {
         self.ground.run(&rows).await;
     }
 
+    /// Adds an object of EUR 49.00 at the provider.
+    fn add_object(&self, id: &str, minutes_ago: i64, fields: &Value) {
+        let defaults = json!({
+            "id": id, "created": seconds_ago(60 * minutes_ago), "livemode": false, "metadata": {},
+            "currency": "eur", "amount": 4900, "amount_total": 4900, "amount_due": 4900, "status": "succeeded",
+        });
+        self.stripe.add(with_fields(defaults, fields));
+    }
+
+    /// Adds `pi_NAME` and its charge `ch_NAME`, which both get the fields.
+    fn pay(&self, name: &str, minutes_ago: i64, fields: &Value) {
+        self.pay_late(name, minutes_ago, minutes_ago, fields);
+    }
+
+    fn pay_late(&self, name: &str, made_ago: i64, paid_ago: i64, fields: &Value) {
+        let (intent, charge) = (format!("pi_{name}"), format!("ch_{name}"));
+        let of_intent = with_fields(json!({"latest_charge": charge}), fields);
+        self.add_object(&intent, made_ago, &of_intent);
+        let of_charge = with_fields(json!({"payment_intent": intent}), fields);
+        self.add_object(&charge, paid_ago, &of_charge);
+    }
+
     fn provider(&self) -> HttpProvider {
-        let adapter = provider::built_in("stripe").unwrap();
-        let limits = Limits {
-            per_second: 500,
-            ..Limits::default()
-        };
-        let key = |_: &str| Some("rk_test_1".to_owned());
-        HttpProvider::open(adapter.at(&self.account.address), &key, limits).unwrap()
+        self.stripe.adapter("stripe")
     }
 
     /// Looks a payment up, with a provider that has learned nothing yet.
@@ -103,7 +119,7 @@ impl Shop {
     fn machine(&self, environment: &str, key: &str, more: &str) -> Place {
         let config = format!(
             "{environment}\nschema = 'shop'\n[providers.stripe]\nbase_url = '{}'\n{more}\n{MAPPING}",
-            self.account.address
+            self.stripe.url()
         );
         Place::new()
             .with("UNSTUCK_DATABASE_URL", &self.ground.url())

@@ -6,7 +6,6 @@ mod console;
 mod databases;
 mod findings;
 mod saved_state;
-mod stripe;
 
 use std::sync::Arc;
 
@@ -15,12 +14,12 @@ use engine::live::{Cadence, Persistence, Reconciler, Setup};
 use payments::live::{Status, Summary};
 use payments::policy::Policy;
 use payments::time::Seconds;
-use provider::{HttpProvider, Limits};
+use serde_json::{Value, json};
 use store::postgres::PgStore;
 
 use crate::support::acting::described;
 use crate::support::store::{Ground, Tables};
-use stripe::Stripe;
+use crate::support::stripe::{Stripe, intent, seconds_ago, with_fields};
 
 const HOUR: i64 = 3_600;
 
@@ -63,7 +62,7 @@ struct Shop {
 impl Shop {
     /// A shop with five orders of the last minutes that were paid properly. Calibration finds those.
     async fn open() -> Self {
-        Self::on(Stripe::start().await, 1).await
+        Self::on(start_stripe().await, 1).await
     }
 
     async fn on(stripe: Stripe, first_order: u32) -> Self {
@@ -86,7 +85,18 @@ impl Shop {
     /// An order that is paid, with the charge `pi_ORDER` on its row.
     async fn sell(&mut self, order: u32, ago: i64) {
         self.row(order, &format!("pi_{order}"), "paid", ago).await;
-        self.stripe.pay(&order.to_string(), Some(order), ago);
+        self.pay(&order.to_string(), Some(order), ago);
+    }
+
+    /// Adds `pi_NAME` and its successful charge `ch_NAME` at the provider only.
+    fn pay(&self, name: &str, order: Option<u32>, ago: i64) {
+        self.stripe.add(order_intent(name, "succeeded", order, ago));
+    }
+
+    /// Adds `pi_NAME`, which nobody has paid, at the provider only.
+    fn start_checkout(&self, name: &str, order: Option<u32>, ago: i64) {
+        self.stripe
+            .add(order_intent(name, "requires_payment_method", order, ago));
     }
 
     async fn set(&mut self, order: u32, columns: &str) {
@@ -105,19 +115,28 @@ impl Shop {
     }
 }
 
+/// Starts a provider whose search finds nothing, because no finding may depend on the search index.
+async fn start_stripe() -> Stripe {
+    Stripe::start().await.with_search_lag(365 * 24 * HOUR)
+}
+
+/// Builds a payment intent of EUR 5.00.
+fn order_intent(name: &str, status: &str, order: Option<u32>, ago: i64) -> Value {
+    let metadata = order.map_or(
+        json!({}),
+        |order| json!({"order_id": format!("ord-{order}")}),
+    );
+    let fields = json!({"created": seconds_ago(ago), "metadata": metadata});
+    with_fields(intent(name, 500, status), &fields)
+}
+
 fn reconciler(stripe: &Stripe, databases: Vec<(String, Arc<PgStore>)>) -> Reconciler {
     Reconciler::new(setup(stripe, databases))
 }
 
 fn setup(stripe: &Stripe, databases: Vec<(String, Arc<PgStore>)>) -> Setup {
-    let adapter = provider::built_in("stripe").unwrap().at(stripe.url.clone());
-    let limits = Limits {
-        per_second: 500,
-        ..Limits::default()
-    };
-    let provider = HttpProvider::open(adapter, &|_| Some("rk_test_1".to_owned()), limits);
     Setup {
-        provider: Arc::new(provider.unwrap()),
+        provider: Arc::new(stripe.adapter("stripe")),
         other_providers: Vec::new(),
         policy: Policy::default(),
         databases,

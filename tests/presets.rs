@@ -1,7 +1,5 @@
 //! The presets of `init`, each on its application's tables: from a login that only reads to a payment that the application records.
 
-mod stripe;
-
 use std::process::Stdio;
 
 use demo::cluster::LabDatabase;
@@ -11,7 +9,7 @@ use sqlx::{ConnectOptions as _, PgConnection};
 
 use crate::support::cluster::fresh_database;
 use crate::support::command::{Place, Ran};
-use stripe::{Events, Stripe};
+use crate::support::stripe::{Fault, Stripe, intent, seconds_ago, with_fields};
 
 /// Separates a fixture's tables from what the application writes when it records the stuck payment.
 const STEP: &str = "-- The application's step:";
@@ -25,6 +23,30 @@ struct Application {
     stuck_payment: &'static str,
     /// A part of the step, with its ids.
     step: &'static str,
+}
+
+/// Starts a provider at which `pi_paid` and `pi_stuck` were paid an hour ago with EUR 25.00 each.
+async fn start_stripe(application: &Application) -> Stripe {
+    let stripe = Stripe::start().await.with_page_size(2);
+    let created = seconds_ago(3_590);
+    let [paid, stuck] = &application.metadata;
+    for (name, metadata) in [("stuck", stuck), ("paid", paid)] {
+        let fields = json!({"created": created, "metadata": metadata});
+        stripe.add(with_fields(intent(name, 2_500, "succeeded"), &fields));
+    }
+    // The events of the other payments fill the first page.
+    for name in ["other", "paid", "stuck"] {
+        stripe.add(json!({
+            "id": format!("evt_intent_{name}"), "type": "payment_intent.succeeded", "created": created,
+            "pending_webhooks": 0, "data": {"object": {"id": format!("pi_{name}")}},
+        }));
+        stripe.add(json!({
+            "id": format!("evt_charge_{name}"), "type": "charge.succeeded", "created": created,
+            "pending_webhooks": u8::from(name == "stuck"),
+            "data": {"object": {"id": format!("ch_{name}"), "payment_intent": format!("pi_{name}")}},
+        }));
+    }
+    stripe
 }
 
 struct Shop {
@@ -45,11 +67,10 @@ impl Shop {
         let script =
             format!("{tables} GRANT SELECT ON ALL TABLES IN SCHEMA public TO {reader}; {changes}");
         sql::run(&mut admin, &script).await.unwrap();
-        let [paid, stuck] = application.metadata.clone();
-        let stripe = Stripe::start(paid, stuck).await;
+        let stripe = start_stripe(application).await;
         let config = format!(
             "[providers.cards]\nadapter = 'stripe'\nbase_url = '{}'\n",
-            stripe.address
+            stripe.url()
         );
         let url = database.login_options(&login).to_url_lossy();
         let place = Place::new()
@@ -251,7 +272,7 @@ async fn an_event_is_named_by_its_type_without_the_right_to_read_events() {
         "{answer}"
     );
 
-    shop.stripe.set_events(Events::Forbidden);
+    shop.stripe.set_fault(Some(Fault::Forbidden("events")));
     let step = shop.step_text("12");
     assert!(
         step.starts_with("Send the charge.succeeded event of pi_stuck again."),

@@ -4,14 +4,13 @@ mod apply;
 mod approval;
 mod list;
 mod plan;
-pub mod provider;
 
 use serde_json::Value;
 use sqlx::ConnectOptions as _;
 
 use crate::support::command::{Place, Ran};
+use crate::support::generic_provider::Provider;
 use crate::support::store::{Ground, Tables};
-use provider::Provider;
 
 /// Every row of the service that a resume may write, as one text.
 const ROWS: &str = "SELECT (SELECT string_agg(k::text, '' ORDER BY scope, key) FROM idempotency_keys k) \

@@ -1,6 +1,7 @@
 //! What several integration tests share.
 
 pub mod acting;
+pub mod barrier;
 pub mod cluster;
 pub mod command;
 pub mod console;
@@ -9,7 +10,9 @@ pub mod demo;
 pub mod desk;
 pub mod face;
 pub mod filmed;
+pub mod generic_provider;
 pub mod handing;
+pub mod http;
 pub mod keys;
 pub mod launch;
 pub mod orders;

@@ -17,7 +17,7 @@ use unstuck::cli::args::Common;
 use crate::support::command;
 use crate::support::scene::{Console, Stuck};
 use crate::support::store::{Ground, Tables};
-use crate::support::stripe::{Account, Stripe, intent};
+use crate::support::stripe::{Fault, Stripe, intent};
 
 /// A payment of ours that got no answer, 40 minutes ago.
 struct Row {
@@ -30,7 +30,7 @@ struct Case {
     name: &'static str,
     books: Vec<Row>,
     theirs: Vec<Value>,
-    account: Account,
+    fault: Option<Fault>,
     /// Verdict and next step.
     right: [&'static str; 2],
 }
@@ -56,7 +56,7 @@ fn case(name: &'static str, books: Vec<Row>, theirs: Vec<Value>, right: [&'stati
         name,
         books,
         theirs,
-        account: Account::Usual,
+        fault: None,
         right,
     }
 }
@@ -112,7 +112,7 @@ fn cases() -> Vec<Case> {
             ["paid_not_recorded", "hand_over"],
         ),
         Case {
-            account: Account::NoSearch,
+            fault: Some(Fault::NoSearch),
             ..case(
                 "no search",
                 vec![stored("l", "ord_l", "pi_l")],
@@ -152,7 +152,7 @@ fn cases() -> Vec<Case> {
             ["not_charged", "hand_over"],
         ),
         Case {
-            account: Account::OldVersion,
+            fault: Some(Fault::OldVersion),
             ..case(
                 "old version",
                 vec![stored("u", "ord_u", "pi_u")],
@@ -255,10 +255,10 @@ fn printed(place: &command::Place, words: &[&str]) -> Value {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn five_places_give_one_answer() {
     let mut ground = Ground::new(Tables::Installed).await;
-    let stripe = Stripe::start().await;
+    let stripe = Stripe::start().await.with_page_size(2);
     let text = format!(
         "[environments.demo]\nkind = \"demo\"\n[providers.stripe]\nadapter = \"stripe\"\nbase_url = \"{}\"\n",
-        stripe.console_url()
+        stripe.url()
     );
     let config = config::read(Path::new("unstuck.toml"), &text, &|file| {
         panic!("{file:?} is not needed")
@@ -279,11 +279,12 @@ async fn five_places_give_one_answer() {
         name,
         books,
         theirs,
-        account,
+        fault,
         right,
     } in cases()
     {
-        stripe.holds(theirs, account);
+        stripe.set_objects(theirs);
+        stripe.set_fault(fault);
         ground
             .run(&books.iter().map(Row::sql).collect::<String>())
             .await;
@@ -341,5 +342,5 @@ async fn five_places_give_one_answer() {
         }
     }
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
-    assert!(stripe.only_read_by_consoles() > 0);
+    assert!(stripe.take_requests() > 0);
 }

@@ -3,13 +3,11 @@
 //! Workers stop at barriers, and the operator is stopped by the provider or by a database lock, so every race runs in one
 //! known order. Time passes by moving the stored timestamps back.
 
-mod barrier;
 mod group;
 mod main_job;
 mod operator;
 mod payment_first;
 mod payment_last;
-mod provider;
 mod races;
 mod schema;
 mod service;
@@ -21,7 +19,7 @@ use chrono::{DateTime, Utc};
 
 #[expect(
     clippy::disallowed_methods,
-    reason = "the service and the provider stamp their records with the real time"
+    reason = "the service stamps its records with the real time"
 )]
 fn wall_clock() -> DateTime<Utc> {
     Utc::now()

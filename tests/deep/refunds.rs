@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 
 use crate::support::command::Place;
 use crate::support::store::{Ground, Tables};
-use crate::support::stripe::{Account, Stripe, intent};
+use crate::support::stripe::{Stripe, intent};
 
 const ORDERS: usize = 2_000;
 /// Customers who were charged twice, and of them: refunded since, or being refunded or disputed right now.
@@ -57,11 +57,11 @@ fn charges() -> Vec<Value> {
 async fn only_charges_that_are_surely_too_many_are_on_the_sheet() {
     let mut ground = Ground::new(Tables::Installed).await;
     ground.run(&books()).await;
-    let stripe = Stripe::start().await;
-    stripe.holds(charges(), Account::Usual);
+    let stripe = Stripe::start().await.with_page_size(2);
+    stripe.set_objects(charges());
     let config = format!(
         "[environments.demo]\nkind = \"demo\"\n[providers.stripe]\nadapter = \"stripe\"\nbase_url = \"{}\"\n",
-        stripe.console_url()
+        stripe.url()
     );
     let place = Place::new()
         .file("unstuck.toml", &config)
@@ -96,14 +96,14 @@ async fn only_charges_that_are_surely_too_many_are_on_the_sheet() {
     );
     assert!(sheet.contains("\"refund-of-pi_20b\""), "{sheet}");
 
-    let asked = stripe.only_read_by_consoles();
+    let asked = stripe.take_requests();
     let again = place.run(&["triage", "ord_20", "--refunds", "refunds.csv"]);
     assert!(
         again.code == 3 && again.complained.contains("was not written"),
         "a sheet is never written over: {again:?}"
     );
     assert!(
-        asked > 0 && stripe.only_read_by_consoles() == asked,
+        asked > 0 && stripe.take_requests() == 0,
         "and that is said before anybody is asked"
     );
 }

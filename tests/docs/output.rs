@@ -6,8 +6,8 @@ use regex::Regex;
 use serde_json::Value;
 
 use super::pages::{names_in, page, product_files, rows, section};
-use crate::resume::provider::Provider;
 use crate::support::command::Place;
+use crate::support::generic_provider::Provider;
 use crate::support::store::{Ground, Tables};
 
 /// A database with stuck records, a provider that has charged one of them, and an access log.

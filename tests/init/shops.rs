@@ -7,7 +7,7 @@ use super::{finds, found};
 use crate::support::cluster::shared;
 use crate::support::command::Place;
 use crate::support::proof::LogGuard;
-use crate::support::stripe::{Account, Stripe, intent};
+use crate::support::stripe::{Stripe, intent};
 
 /// The currency is two tables away. The id is in text that is usually JSON. Bookings 1 to 5 are paid by card, 6 is stuck,
 /// 7 was paid by wire, and 8 has a response that was cut off.
@@ -79,20 +79,20 @@ async fn select(database: &demo::cluster::LabDatabase, text: &str, roles: &[&str
 
 /// Stripe with the theatre's six card payments, each with this metadata.
 async fn theatre_stripe(metadata: impl Fn(i64) -> Value) -> Stripe {
-    let stripe = Stripe::start().await;
+    let stripe = Stripe::start().await.with_page_size(2);
     let charge = |number: i64| {
         let mut charge = intent(&format!("T{number}"), (10 + number) * 100, "succeeded");
         charge["metadata"] = metadata(number);
         charge
     };
-    stripe.holds((1..=6).map(charge).collect(), Account::Usual);
+    stripe.set_objects((1..=6).map(charge).collect());
     stripe
 }
 
 fn provider_section(stripe: &Stripe) -> String {
     format!(
         "[providers.cards] # ours\nadapter = \"stripe\"\nbase_url = \"{}\"\n",
-        stripe.console_url()
+        stripe.url()
     )
 }
 
@@ -163,7 +163,7 @@ async fn the_provider_shows_the_links_and_the_mode_and_its_section_is_kept() {
         select(&database, &text, &["id", "provider"]).await[0],
         json!([1, "cards"])
     );
-    assert!(stripe.only_read_by_consoles() >= 5);
+    assert!(stripe.take_requests() >= 5);
     assert_eq!(init(&place), text);
 }
 
@@ -175,10 +175,7 @@ async fn a_provider_that_is_turned_on_later_gets_its_links() {
         |number| json!({ "t": format!("00000000-0000-4000-8000-00000000000{number}") }),
     )
     .await;
-    let section = format!(
-        "[providers.stripe]\nbase_url = \"{}\"",
-        stripe.console_url()
-    );
+    let section = format!("[providers.stripe]\nbase_url = \"{}\"", stripe.url());
     let turned_on = init(&place).replace("# [providers.stripe]", &section);
     let place = place
         .with("UNSTUCK_STRIPE_KEY", "rk_test_1")
@@ -212,7 +209,7 @@ async fn the_charges_correct_the_unit_and_supply_a_missing_currency() {
 async fn a_key_of_another_account_teaches_nothing_and_the_file_still_works() {
     let _log = LogGuard::over(shared().await);
     let (_database, place) = service(THEATRE).await;
-    let stripe = Stripe::start().await;
+    let stripe = Stripe::start().await.with_page_size(2);
     let place = with_provider(place, &stripe);
     let ran = place.run(&["init", "--yes"]);
     assert!(
@@ -232,7 +229,7 @@ async fn a_person_can_add_the_provider_and_name_the_environment() {
     let (_database, place) = service(THEATRE).await;
     let stripe = theatre_stripe(|number| json!({ "order_id": number.to_string() })).await;
     let place = place.with("UNSTUCK_STRIPE_KEY", "rk_test_1");
-    let ran = init_with_answers(&place, &["yes", stripe.console_url(), "development"]);
+    let ran = init_with_answers(&place, &["yes", stripe.url(), "development"]);
     assert_eq!(ran.code, 0, "{ran:?}");
     assert_has_lines(
         &configuration(&place),

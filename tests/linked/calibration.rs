@@ -6,6 +6,7 @@ use payments::evidence::Absence;
 use serde_json::json;
 
 use super::{Shop, absence};
+use crate::support::stripe::Fault;
 
 const PRODUCTION: &str = "[environments.prod]\nkind = 'production'";
 
@@ -18,7 +19,7 @@ async fn silence_is_no_proof_until_every_sampled_payment_is_found() {
 
     shop.add_row(2, "paid", "pi_2", 2_000).await;
     shop.add_row(3, "paid", "pi_3", 3_000).await;
-    shop.account.pay("2", 2_000, &json!({}));
+    shop.pay("2", 2_000, &json!({}));
     let evidence = shop.look_up(1).await;
     assert_eq!(absence(&evidence), Absence::MayHaveMissed);
     let why = evidence.calibration().unwrap().describe().to_owned();
@@ -26,7 +27,7 @@ async fn silence_is_no_proof_until_every_sampled_payment_is_found() {
         assert!(why.contains(part), "{why}");
     }
 
-    shop.account.pay("3", 3_000, &json!({}));
+    shop.pay("3", 3_000, &json!({}));
     let evidence = shop.look_up(1).await;
     assert_eq!(evidence.calibration(), Some(Calibration::Confirmed));
     assert_eq!(absence(&evidence), Absence::Consistent);
@@ -38,8 +39,7 @@ async fn rows_in_another_time_zone_prove_nothing() {
     for number in [2, 3] {
         shop.add_row(number, "paid", &format!("pi_{number}"), 2_000)
             .await;
-        shop.account
-            .pay(&number.to_string(), 2_000 + 7 * 60, &json!({}));
+        shop.pay(&number.to_string(), 2_000 + 7 * 60, &json!({}));
     }
     let report = calibrate(&shop.store, &shop.provider()).await;
     assert!(
@@ -52,12 +52,12 @@ async fn rows_in_another_time_zone_prove_nothing() {
 async fn a_calibration_is_made_once() {
     let mut shop = Shop::open().await;
     shop.add_row(1, "paid", "pi_1", 600).await;
-    shop.account.pay("1", 600, &json!({}));
+    shop.pay("1", 600, &json!({}));
     let provider = shop.provider();
     let report = calibrate(&shop.store, &provider).await;
-    assert!(!shop.account.take_requests().is_empty());
+    assert!(shop.stripe.take_requests() > 0);
     assert_eq!(calibrate(&shop.store, &provider).await, report);
-    assert_eq!(shop.account.take_requests(), [""; 0]);
+    assert_eq!(shop.stripe.take_requests(), 0);
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -74,8 +74,8 @@ async fn the_doctor_reports_mode_rights_links_and_what_was_found() {
 
     shop.add_row(1, "paid", "pi_1", 600).await;
     let paid = json!({"account": "acct_1", "livemode": true, "metadata": {"cart": "CODE-1"}});
-    shop.account.pay("1", 600, &paid);
-    shop.account.forbid("disputes");
+    shop.pay("1", 600, &paid);
+    shop.stripe.set_fault(Some(Fault::Forbidden("disputes")));
     let header = "headers = { Stripe-Account = 'acct_1' }";
     let said = shop
         .machine(PRODUCTION, "rk_live_1", header)
@@ -128,5 +128,5 @@ async fn wrong_links_and_headers_are_refused_with_their_line() {
             "{ran:?}"
         );
     }
-    assert_eq!(shop.account.take_requests(), [""; 0]);
+    assert_eq!(shop.stripe.take_requests(), 0);
 }

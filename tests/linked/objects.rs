@@ -9,6 +9,7 @@ use payments::time::Seconds;
 use serde_json::json;
 
 use super::{Shop, absence, charges};
+use crate::support::stripe::Fault;
 
 fn last_hours() -> Window {
     let to = clock::now().0;
@@ -19,29 +20,28 @@ fn last_hours() -> Window {
 #[tokio::test]
 async fn each_kind_of_stored_id_finds_its_charge() {
     let mut shop = Shop::open().await;
-    let stripe = &shop.account;
     for name in ["a", "b", "c"] {
-        stripe.pay(name, 9_000, &json!({}));
+        shop.pay(name, 9_000, &json!({}));
     }
-    stripe.add(
+    shop.add_object(
         "cs_b",
         9_000,
         &json!({"status": "complete", "payment_intent": "pi_b"}),
     );
-    stripe.add(
+    shop.add_object(
         "in_c",
         9_000,
         &json!({"status": "paid", "payment_intent": "pi_c"}),
     );
-    stripe.add(
+    shop.add_object(
         "cs_c",
         9_000,
         &json!({"status": "complete", "invoice": "in_c"}),
     );
-    stripe.add("ch_alone", 9_000, &json!({}));
-    stripe.add("po_d", 9_000, &json!({"status": "in_transit"}));
-    stripe.add("cs_open", 9_000, &json!({"status": "open"}));
-    stripe.add("cs_over", 9_000, &json!({"status": "expired"}));
+    shop.add_object("ch_alone", 9_000, &json!({}));
+    shop.add_object("po_d", 9_000, &json!({"status": "in_transit"}));
+    shop.add_object("cs_open", 9_000, &json!({"status": "open"}));
+    shop.add_object("cs_over", 9_000, &json!({"status": "expired"}));
     let cases = [
         ("ch_a", "pi_a Succeeded"),
         ("cs_b", "pi_b Succeeded"),
@@ -64,11 +64,11 @@ async fn each_kind_of_stored_id_finds_its_charge() {
 async fn an_old_intent_that_is_paid_now_and_a_charge_without_an_intent_are_listed() {
     let mut shop = Shop::open().await;
     shop.add_row(1, "new", "", 600).await;
-    shop.account.forbid("search");
+    shop.stripe.set_fault(Some(Fault::Forbidden("search")));
     assert_eq!(absence(&shop.look_up(1).await), Absence::Consistent);
     let ours = json!({"metadata": {"payment_id": "1"}});
-    shop.account.pay_late("old", 3_000, 599, &ours);
-    shop.account.add("ch_direct", 598, &ours);
+    shop.pay_late("old", 3_000, 599, &ours);
+    shop.add_object("ch_direct", 598, &ours);
     assert_eq!(
         charges(&shop.look_up(1).await),
         ["ch_direct Succeeded", "pi_old Succeeded"]
@@ -79,7 +79,7 @@ async fn an_old_intent_that_is_paid_now_and_a_charge_without_an_intent_are_liste
 async fn the_intents_alone_do_not_prove_absence() {
     let mut shop = Shop::open().await;
     shop.add_row(1, "new", "", 600).await;
-    shop.account.forbid("charges");
+    shop.stripe.set_fault(Some(Fault::Forbidden("charges")));
     let evidence = shop.look_up(1).await;
     assert_eq!(evidence.outcome.word(), "PROVIDER DID NOT ANSWER");
 }
@@ -88,7 +88,7 @@ async fn the_intents_alone_do_not_prove_absence() {
 async fn a_connected_account_is_asked_where_the_row_names_one() {
     let mut shop = Shop::open().await;
     shop.add_row(1, "new", "pi_a", 600).await;
-    shop.account.pay("a", 600, &json!({"account": "acct_1"}));
+    shop.pay("a", 600, &json!({"account": "acct_1"}));
     assert_eq!(absence(&shop.look_up(1).await), Absence::MayHaveMissed);
     let seller = "UPDATE shop.payments SET seller = 'acct_1'";
     shop.ground.run(seller).await;
@@ -106,9 +106,9 @@ async fn disputes_refunds_and_holds_are_read() {
     for (number, (status, class, state)) in (1..).zip(ends) {
         let intent = format!("pi_{status}");
         shop.add_row(number, "paid", &intent, 600).await;
-        shop.account.pay(status, 600, &json!({"disputed": true}));
+        shop.pay(status, 600, &json!({"disputed": true}));
         let dispute = json!({"status": status, "payment_intent": intent});
-        shop.account.add(&format!("dp_{status}"), 60, &dispute);
+        shop.add_object(&format!("dp_{status}"), 60, &dispute);
         let evidence = shop.look_up(number).await;
         let [hit] = evidence.charges() else {
             panic!("{evidence:?}")
@@ -120,8 +120,7 @@ async fn disputes_refunds_and_holds_are_read() {
 
     shop.add_row(4, "paid", "pi_back", 9_000).await;
     let refunds = json!({"data": [{"id": "re_1", "amount": 4900, "status": "failed"}]});
-    shop.account
-        .pay("back", 9_000, &json!({"refunds": refunds}));
+    shop.pay("back", 9_000, &json!({"refunds": refunds}));
     let evidence = shop.look_up(4).await;
     assert_eq!(charges(&evidence), ["pi_back Succeeded"]);
     let refund = &evidence.charges()[0].details.refunds[0];
@@ -133,7 +132,7 @@ async fn disputes_refunds_and_holds_are_read() {
     shop.add_row(5, "new", "ch_held", 20_000).await;
     let card = json!({"card": {"capture_before": 1_800_000_000}});
     let held = json!({"captured": false, "payment_method_details": card});
-    shop.account.add("ch_held", 20_000, &held);
+    shop.add_object("ch_held", 20_000, &held);
     let evidence = shop.look_up(5).await;
     assert_eq!(charges(&evidence), ["ch_held Authorised"]);
     let expires_at = evidence.charges()[0].details.hold_expires_at;
@@ -146,14 +145,14 @@ async fn a_listing_names_the_session_of_each_charge_with_few_requests() {
     for number in 1..=8 {
         let session = format!("cs_{number}");
         shop.add_row(number, "paid", &session, 100).await;
-        shop.account.pay(&number.to_string(), 100, &json!({}));
+        shop.pay(&number.to_string(), 100, &json!({}));
         // The last customer paid hours after opening the checkout.
         let opened = if number == 8 { 900 } else { 101 };
         let paid = json!({"payment_intent": format!("pi_{number}")});
-        shop.account.add(&session, opened, &paid);
+        shop.add_object(&session, opened, &paid);
     }
     let declined = json!({"status": "failed", "payment_intent": "pi_1"});
-    shop.account.add("ch_declined", 102, &declined);
+    shop.add_object("ch_declined", 102, &declined);
     let provider = shop.provider();
     calibrate(&shop.store, &provider).await;
     let pages = provider.charges_made(last_hours().into()).await.unwrap();

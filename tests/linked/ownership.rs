@@ -19,10 +19,10 @@ async fn a_neighbours_charge_is_left_out_and_a_strangers_is_listed() {
     let mut shop = Shop::open().await;
     shop.add_row(1, "new", "", 600).await;
     shop.add_row(2, "paid", "ch_next", 599).await;
-    shop.account.pay("next", 599, &json!({}));
+    shop.pay("next", 599, &json!({}));
     assert_eq!(absence(&shop.look_up(1).await), Absence::Consistent);
 
-    shop.account.pay("stray", 598, &json!({}));
+    shop.pay("stray", 598, &json!({}));
     assert_eq!(charges(&shop.look_up(1).await), ["pi_stray Succeeded?"]);
     let paid = shop.look_up(2).await;
     assert_eq!(charges(&paid), ["pi_next Succeeded", "pi_stray Succeeded?"]);
@@ -33,11 +33,11 @@ async fn a_neighbours_charge_is_left_out_and_a_strangers_is_listed() {
 async fn a_learned_link_finds_the_orders_charges_of_any_time_and_amount() {
     let mut shop = Shop::open().await;
     shop.add_row(1, "paid", "pi_last", 600).await;
-    shop.account.pay("last", 600, &with_code(1));
+    shop.pay("last", 600, &with_code(1));
     let mut smaller = with_code(1);
     smaller["amount"] = json!(1900);
-    shop.account.pay("first", 9_000, &smaller);
-    shop.account.pay("other", 600, &with_code(2));
+    shop.pay("first", 9_000, &smaller);
+    shop.pay("other", 600, &with_code(2));
     let evidence = shop.look_up(1).await;
     assert_eq!(
         charges(&evidence),
@@ -53,11 +53,11 @@ async fn a_link_on_the_session_alone_ties_its_charge() {
     let mut shop = Shop::open().await;
     for (number, state, stored) in [(1, "paid", "pi_1"), (2, "new", ""), (3, "new", "")] {
         shop.add_row(number, state, stored, 600).await;
-        shop.account.pay(&number.to_string(), 598, &json!({}));
+        shop.pay(&number.to_string(), 598, &json!({}));
         let session = json!({
             "payment_intent": format!("pi_{number}"), "client_reference_id": format!("token-{number}"),
         });
-        shop.account.add(&format!("cs_{number}"), 600, &session);
+        shop.add_object(&format!("cs_{number}"), 600, &session);
     }
     let evidence = shop.look_up(2).await;
     assert_eq!(charges(&evidence), ["pi_2 Succeeded"]);
@@ -71,11 +71,9 @@ async fn a_link_on_the_session_alone_ties_its_charge() {
 async fn a_default_field_that_holds_other_numbers_hides_no_charge() {
     let mut shop = Shop::open().await;
     shop.add_row(1, "paid", "pi_1", 9_000).await;
-    shop.account
-        .pay("1", 9_000, &json!({"metadata": {"order_id": "5001"}}));
+    shop.pay("1", 9_000, &json!({"metadata": {"order_id": "5001"}}));
     shop.add_row(2, "new", "", 600).await;
-    shop.account
-        .pay("2", 600, &json!({"metadata": {"order_id": "5002"}}));
+    shop.pay("2", 600, &json!({"metadata": {"order_id": "5002"}}));
     assert_eq!(charges(&shop.look_up(2).await), ["pi_2 Succeeded?"]);
 }
 
@@ -101,10 +99,9 @@ async fn the_orders_only_charge_is_adopted_with_approval_and_an_own_one_without(
     shop.add_row(2, "new", "", 600).await;
     shop.add_row(3, "new", "pi_3", 600).await;
     for (number, ago) in [(1, 9_000), (2, 600), (3, 600)] {
-        shop.account
-            .pay(&number.to_string(), ago, &with_code(number));
+        shop.pay(&number.to_string(), ago, &with_code(number));
     }
-    shop.account.pay("stray", 600, &json!({}));
+    shop.pay("stray", 600, &json!({}));
     let environment = "[policy]\nplan_life = '1h'\n[environments.demo]\nkind = 'demo'";
     let dana = shop.machine(environment, "rk_test_1", "");
     let apply = |payment: &str| {
@@ -120,7 +117,7 @@ async fn the_orders_only_charge_is_adopted_with_approval_and_an_own_one_without(
     assert_eq!(first_step(&apply("3"), "result"), "waiting_for_service");
     assert_eq!(first_step(&apply("2"), "result"), "awaiting_approval");
 
-    shop.account.pay("again", 590, &with_code(2));
+    shop.pay("again", 590, &with_code(2));
     let twice = dana.run(&["resume", "payment", "2", "--json"]);
     assert_eq!(first_step(&twice, "step"), "refuse");
 }

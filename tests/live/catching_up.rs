@@ -27,10 +27,10 @@ async fn an_audit_goes_on_until_the_oldest_charge_is_compared() {
     shop.ground.run(sales).await;
     for order in 100..=1_300 {
         let ago = i64::from(order) * 10;
-        shop.stripe.pay(&order.to_string(), Some(order), ago);
+        shop.pay(&order.to_string(), Some(order), ago);
     }
     shop.row(9_000, "", "open", 10 * HOUR).await;
-    shop.stripe.pay("9000", Some(9_000), 10 * HOUR);
+    shop.pay("9000", Some(9_000), 10 * HOUR);
 
     let partial = update_once(&shop, Cadence::Once).await;
     assert_eq!(partial.status, Status::CatchingUp);

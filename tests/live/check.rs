@@ -5,6 +5,7 @@ use sqlx::ConnectOptions as _;
 
 use super::{HOUR, MAPPING, Shop};
 use crate::support::command::{Place, Ran};
+use crate::support::stripe::Fault;
 
 const ACKNOWLEDGE: [&str; 4] = [
     "--reason",
@@ -17,7 +18,7 @@ impl Shop {
     fn machine(&self, policy: &str) -> Place {
         let configuration = format!(
             "[environments.shop]\nkind = 'staging'\n[policy]\n{policy}\n[providers.stripe]\nbase_url = '{}'\n{MAPPING}",
-            self.stripe.url
+            self.stripe.url()
         );
         Place::new()
             .file("unstuck.toml", &configuration)
@@ -66,14 +67,14 @@ fn check(place: &Place, code: i32) -> Value {
 async fn abandoned_payments_have_their_own_count_and_no_alarm() {
     let mut shop = Shop::open().await;
     shop.row(10, "pi_10", "open", HOUR).await;
-    shop.stripe.intent("10", Some(10), HOUR);
+    shop.start_checkout("10", Some(10), HOUR);
     shop.row(11, "", "open", HOUR).await;
-    shop.stripe.pay("11", Some(11), HOUR);
+    shop.pay("11", Some(11), HOUR);
     shop.stripe.decline("11");
     shop.row(12, "", "open", 200 * HOUR).await;
     shop.row(13, "pi_13", "open", HOUR).await;
-    shop.stripe.pay("13", Some(13), HOUR);
-    shop.stripe.process("13");
+    shop.pay("13", Some(13), HOUR);
+    shop.stripe.set_processing("13");
     shop.row(14, "", "open", HOUR).await;
     shop.set(14, "method = 'banktransfer'").await;
     let place = shop.machine("");
@@ -97,7 +98,7 @@ async fn abandoned_payments_have_their_own_count_and_no_alarm() {
     assert_eq!(shop.stripe.take_requests(), 0, "the first run is continued");
 
     // Without a provider's response they count as before.
-    shop.stripe.account().is_down = true;
+    shop.stripe.set_fault(Some(Fault::Outage));
     let blind = check(&shop.machine(""), 2);
     assert_eq!(blind["not_at_risk"], Value::Null);
     assert_eq!(blind["at_risk"]["money"][0]["minor"], 2_500);
@@ -108,10 +109,10 @@ async fn an_open_payment_that_may_have_money_is_not_abandoned() {
     let mut shop = Shop::open().await;
     // It was paid before the window.
     shop.row(10, "", "open", 200 * HOUR).await;
-    shop.stripe.pay("10", Some(10), 150 * HOUR);
+    shop.pay("10", Some(10), 150 * HOUR);
     // An old charge without any id may be its own.
     shop.row(11, "", "open", 400 * HOUR).await;
-    shop.stripe.pay("unnamed", None, 400 * HOUR);
+    shop.pay("unnamed", None, 400 * HOUR);
     shop.row(12, "pi_of_another_account", "open", HOUR).await;
     shop.row(13, "", "open", HOUR).await;
     shop.set(13, "method = 'adyen'").await;
@@ -129,7 +130,7 @@ async fn an_open_payment_that_may_have_money_is_not_abandoned() {
 #[tokio::test(flavor = "multi_thread")]
 async fn without_calibration_or_key_nothing_is_ok() {
     let shop = Shop::open().await;
-    shop.stripe.account().objects.clear();
+    shop.stripe.set_objects(Vec::new());
     let place = shop.machine("");
     let answer = check(&place, 3);
     assert_eq!(
@@ -148,7 +149,7 @@ async fn without_calibration_or_key_nothing_is_ok() {
 async fn a_filter_leaves_out_the_charges_of_other_applications() {
     let mut shop = Shop::open().await;
     // Its order id is in use in our shop too.
-    shop.stripe.pay("other", None, HOUR);
+    shop.pay("other", None, HOUR);
     let metadata = json!({"metadata": {"order_id": "ord-1", "app": "billing-eu"}});
     shop.stripe.change_both("other", &metadata);
     let place = shop.machine("");
@@ -194,7 +195,7 @@ async fn a_state_file_is_private_and_a_damaged_one_is_replaced() {
         "{stored}"
     );
 
-    shop.stripe.pay("lost", None, HOUR);
+    shop.pay("lost", None, HOUR);
     std::fs::write(&file, "{").unwrap();
     check(&place, 2);
     shop.stripe.take_requests();

@@ -5,8 +5,7 @@ use std::time::Duration;
 use engine::live::{Feed, Reconciler};
 use payments::live::Status;
 
-use super::stripe::Stripe;
-use super::{HOUR, Shop, findings, reconciler, update};
+use super::{HOUR, Shop, findings, reconciler, start_stripe, update};
 
 /// A query about the payments waits while the gate is at 0.
 const GATE: &str = "CREATE SEQUENCE gate MINVALUE 0; ALTER TABLE pays RENAME TO kept;
@@ -17,14 +16,14 @@ const GATE: &str = "CREATE SEQUENCE gate MINVALUE 0; ALTER TABLE pays RENAME TO 
 
 /// In each database one charged payment has failed, and neither knows the third charge.
 async fn two_shops() -> (Shop, Shop, Reconciler) {
-    let stripe = Stripe::start().await;
+    let stripe = start_stripe().await;
     let mut eu = Shop::on(stripe.clone(), 1).await;
-    let mut us = Shop::on(stripe.clone(), 101).await;
+    let mut us = Shop::on(stripe, 101).await;
     for (shop, order) in [(&mut eu, 10), (&mut us, 110)] {
         shop.sell(order, HOUR).await;
         shop.set(order, "state = 'failed'").await;
     }
-    stripe.pay("lost", None, HOUR);
+    eu.pay("lost", None, HOUR);
     let stores = vec![("eu".to_owned(), eu.store()), ("us".to_owned(), us.store())];
     (eu, us, reconciler(&stripe, stores))
 }
@@ -72,9 +71,9 @@ async fn the_same_order_id_in_two_databases_is_two_orders() {
     let (mut eu, mut us, mut reconciler) = two_shops().await;
     for (shop, name) in [(&mut eu, "eu"), (&mut us, "us")] {
         shop.row(50, &format!("pi_{name}"), "paid", HOUR).await;
-        shop.stripe.pay(name, Some(50), HOUR);
+        shop.pay(name, Some(50), HOUR);
     }
-    eu.stripe.pay("either", Some(50), HOUR);
+    eu.pay("either", Some(50), HOUR);
     let shown = update(&mut reconciler, 0).await;
     assert_eq!(
         findings(&shown[0]),

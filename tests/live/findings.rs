@@ -3,8 +3,8 @@
 use payments::live::Status;
 use serde_json::json;
 
-use super::stripe::seconds_ago;
 use super::{HOUR, Shop, findings, found, update};
+use crate::support::stripe::{Fault, seconds_ago};
 
 const NONE: [&str; 0] = [];
 
@@ -12,12 +12,12 @@ const NONE: [&str; 0] = [];
 async fn charges_without_a_paid_row_are_found_back_to_the_start_of_the_window() {
     let mut shop = Shop::open().await;
     shop.row(10, "pi_10", "open", 3 * HOUR).await;
-    shop.stripe.pay("10", Some(10), 3 * HOUR);
+    shop.pay("10", Some(10), 3 * HOUR);
     shop.row(11, "", "failed", 70 * HOUR).await;
-    shop.stripe.pay("11", Some(11), 70 * HOUR);
+    shop.pay("11", Some(11), 70 * HOUR);
     // It has the amount and the minute of paid orders, and no id.
-    shop.stripe.pay("stranger", None, 400);
-    shop.stripe.pay("archived", None, 80 * HOUR);
+    shop.pay("stranger", None, 400);
+    shop.pay("archived", None, 80 * HOUR);
     let mut reconciler = shop.reconciler();
     let expected = [
         "pi_10 not_recorded",
@@ -46,20 +46,20 @@ async fn a_second_charge_is_a_double_only_while_both_hold_money() {
     let mut shop = Shop::open().await;
     // The first charge is older than the window.
     shop.sell(10, 100 * HOUR).await;
-    shop.stripe.pay("10b", Some(10), HOUR);
+    shop.pay("10b", Some(10), HOUR);
     // Both charges have a paid row.
     shop.sell(11, 2 * HOUR).await;
     shop.row(11, "pi_11b", "paid", HOUR).await;
-    shop.stripe.pay("11b", Some(11), HOUR);
+    shop.pay("11b", Some(11), HOUR);
     // The row stores no id.
     shop.row(12, "", "paid", 2 * HOUR).await;
-    shop.stripe.pay("12", Some(12), 2 * HOUR);
-    shop.stripe.pay("12b", Some(12), HOUR);
+    shop.pay("12", Some(12), 2 * HOUR);
+    shop.pay("12b", Some(12), HOUR);
     shop.row(13, "", "paid", HOUR).await;
-    shop.stripe.pay("13", Some(13), HOUR);
+    shop.pay("13", Some(13), HOUR);
     // The card was only verified.
     shop.sell(14, HOUR).await;
-    shop.stripe.pay("14b", Some(14), HOUR);
+    shop.pay("14b", Some(14), HOUR);
     let small = json!({"amount": 50, "amount_captured": 50, "amount_received": 50});
     shop.stripe.change_both("14b", &small);
     let mut reconciler = shop.reconciler();
@@ -87,7 +87,7 @@ async fn a_second_charge_is_a_double_only_while_both_hold_money() {
 async fn writing_the_second_id_over_the_first_resolves_no_double_charge() {
     let mut shop = Shop::open().await;
     shop.sell(10, 2 * HOUR).await;
-    shop.stripe.pay("10b", Some(10), HOUR);
+    shop.pay("10b", Some(10), HOUR);
     let mut reconciler = shop.reconciler();
     assert_eq!(found(&mut reconciler, 0).await, ["pi_10b charged_twice"]);
     shop.set(10, "intent = 'pi_10b'").await;
@@ -117,7 +117,7 @@ async fn paid_rows_are_compared_with_their_charges() {
     shop.set(18, "cents = 300").await;
     // No list of charges shows an intent that was cancelled before any attempt.
     shop.row(20, "pi_20", "paid", HOUR).await;
-    shop.stripe.intent("20", Some(20), HOUR);
+    shop.start_checkout("20", Some(20), HOUR);
     shop.stripe.change("pi_20", &json!({"status": "canceled"}));
     shop.row(21, "pi_21", "paid", HOUR).await;
     shop.row(22, "DE-2209", "paid", HOUR).await;
@@ -141,9 +141,9 @@ async fn paid_rows_are_compared_with_their_charges() {
 async fn a_declined_attempt_before_the_successful_one_is_no_finding() {
     let mut shop = Shop::open().await;
     shop.sell(10, HOUR).await;
-    let mut first = shop.stripe.account().objects.last().unwrap().clone();
+    let mut first = shop.stripe.object("ch_10");
     first["id"] = json!("ch_first");
-    shop.stripe.account().objects.push(first);
+    shop.stripe.add(first);
     let declined = json!({"status": "failed", "paid": false, "captured": false, "amount_captured": 0, "created": seconds_ago(2 * HOUR)});
     shop.stripe.change("ch_first", &declined);
     assert_eq!(found(&mut shop.reconciler(), 0).await, NONE);
@@ -153,7 +153,7 @@ async fn a_declined_attempt_before_the_successful_one_is_no_finding() {
 async fn what_happens_to_a_charge_after_it_has_left_the_window_is_found() {
     let mut shop = Shop::open().await;
     shop.sell(10, 71 * HOUR).await;
-    shop.stripe.process("10");
+    shop.stripe.set_processing("10");
     shop.sell(11, 300 * HOUR).await;
     let mut reconciler = shop.reconciler();
     assert_eq!(found(&mut reconciler, 0).await, NONE);
@@ -170,7 +170,7 @@ async fn each_connected_account_is_listed() {
     let mut shop = Shop::open().await;
     shop.sell(10, HOUR).await;
     shop.set(10, "account = 'acct_1'").await;
-    shop.stripe.pay("10b", Some(10), HOUR / 2);
+    shop.pay("10b", Some(10), HOUR / 2);
     for name in ["10", "10b"] {
         shop.stripe.change_both(name, &json!({"account": "acct_1"}));
     }
@@ -183,10 +183,10 @@ async fn each_connected_account_is_listed() {
 #[tokio::test]
 async fn a_provider_that_fails_ends_no_finding_and_moves_no_position() {
     let shop = Shop::open().await;
-    shop.stripe.pay("lost", None, HOUR);
+    shop.pay("lost", None, HOUR);
     let mut reconciler = shop.reconciler();
     let before = update(&mut reconciler, 0).await.remove(0);
-    shop.stripe.account().is_down = true;
+    shop.stripe.set_fault(Some(Fault::Outage));
     let during = update(&mut reconciler, 600).await.remove(0);
     assert!(
         matches!(during.status, Status::NotKnown { .. }),
@@ -203,8 +203,7 @@ async fn a_busy_window_is_compared_in_parts_and_later_rounds_list_only_the_newes
         SELECT 'ord-' || g, 'pi_' || g, 'paid', now() - interval '100 s' * g FROM generate_series(10, 1210) g";
     shop.ground.run(rows).await;
     for order in 10..=1_210 {
-        shop.stripe
-            .pay(&order.to_string(), Some(order), 100 * i64::from(order) - 50);
+        shop.pay(&order.to_string(), Some(order), 100 * i64::from(order) - 50);
     }
     shop.set(1_200, "state = 'failed'").await;
     shop.set(700, "cents = 600").await;
@@ -235,7 +234,7 @@ async fn a_check_every_minute_stays_far_inside_the_read_allowance() {
         shop.sell(order, 4 * HOUR * i64::from(order - 9)).await;
         let cart = order + 100;
         shop.row(cart, &format!("pi_{cart}"), "open", HOUR).await;
-        shop.stripe.intent(&cart.to_string(), Some(cart), HOUR);
+        shop.start_checkout(&cart.to_string(), Some(cart), HOUR);
     }
     let mut reconciler = shop.reconciler();
     for minute in [0, 5] {

@@ -11,7 +11,6 @@ use payments::live::{KeyFormat, State};
 use provider::{HttpProvider, Limits};
 use store::options::StoreOptions;
 use store::postgres::PgStore;
-use unstuck::cli::config;
 
 use super::{HOUR, Shop, found, setup};
 
@@ -75,7 +74,7 @@ fn a_released_state_is_read_whole() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_finding_under_the_earlier_key_moves_to_the_current_one() {
     let shop = Shop::open().await;
-    shop.stripe.pay("77", None, HOUR);
+    shop.pay("77", None, HOUR);
     let directory = tempfile::tempdir().unwrap();
     let stored = || {
         let mut setup = setup(&shop.stripe, vec![("shop".to_owned(), shop.store())]);

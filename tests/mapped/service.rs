@@ -8,9 +8,9 @@ use store::options::StoreOptions;
 use store::postgres::PgStore;
 
 use super::opened;
-use crate::resume::provider::Provider;
 use crate::support::acting::described;
 use crate::support::command::{Place, Ran};
+use crate::support::generic_provider::Provider;
 use crate::support::store::{Ground, demo};
 
 const TABLES: &str = "

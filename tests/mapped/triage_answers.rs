@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use super::opened;
 use crate::support::command::Place;
 use crate::support::store::Ground;
-use crate::support::stripe::{Account, Stripe, intent};
+use crate::support::stripe::{Stripe, intent};
 
 const TABLES: &str = "
     CREATE TABLE orders (id int PRIMARY KEY, code text, email text);
@@ -47,7 +47,7 @@ fn paid(name: &str, amount: i64, metadata: Value) -> Value {
 
 async fn shop() -> (Ground, Stripe, Place) {
     let (ground, _) = opened(TABLES, MAPPING).await;
-    let stripe = Stripe::start().await;
+    let stripe = Stripe::start().await.with_page_size(2);
     let intents = vec![
         paid("card", 2_000, json!({"code": "KQ7A"})),
         paid("debit", 2_000, json!({"code": "KQ7B"})),
@@ -56,10 +56,10 @@ async fn shop() -> (Ground, Stripe, Place) {
         paid("unstored", 3_500, json!({"code": "KQ7E"})),
         paid("stray", 900, json!({})),
     ];
-    stripe.holds(intents, Account::Usual);
+    stripe.set_objects(intents);
     let config = format!(
         "[environments.staging]\nkind = \"staging\"\n{MAPPING}\n[providers.stripe]\nbase_url = \"{}\"\n",
-        stripe.console_url()
+        stripe.url()
     );
     let place = Place::new()
         .with("UNSTUCK_DATABASE_URL", &ground.url())
@@ -130,11 +130,11 @@ async fn an_id_that_only_the_provider_knows_is_answered() {
         "Nothing was found",
     );
 
-    let requests = stripe.only_read_by_consoles();
+    stripe.take_requests();
     assert_eq!(place.run(&["triage", "pi_stray"]).code, 1);
     assert_eq!(
-        stripe.only_read_by_consoles(),
-        requests,
+        stripe.take_requests(),
+        0,
         "without --lookup nobody is asked"
     );
 }

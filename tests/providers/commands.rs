@@ -71,8 +71,8 @@ async fn doctor_lists_every_request_and_warns_of_keys_that_can_refund() {
         assert!(said.contains(line), "{line} in\n{said}");
     }
     for request in gateway.take_requests() {
-        let words: Vec<&str> = request.split(' ').take(2).collect();
-        let route = words.join(" ").replace("CAPTURE1", "{provider_ref}");
+        let route = format!("{} {}", request.method, request.path);
+        let route = route.replace("CAPTURE1", "{provider_ref}");
         let route = route.replace("ORDER1", "{provider_ref}");
         assert!(
             said.contains(&format!("can send {route}")),

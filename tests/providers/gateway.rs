@@ -1,14 +1,10 @@
-//! VNPay and PayPal on one loopback port. Both check their credentials, and know only fixed payments.
+//! The routes of VNPay and PayPal. Both check their credentials, and know only fixed payments.
 
-use std::sync::{Arc, Mutex};
-
-use axum::extract::State;
-use axum::http::{HeaderMap, Method, StatusCode, Uri};
-use axum::{Json, Router};
 use hmac::{Hmac, KeyInit as _, Mac as _};
 use serde_json::{Value, json};
 use sha2::Sha512;
-use tokio::net::TcpListener;
+
+use crate::support::http::{Request, Response};
 
 pub const HASH_SECRET: &str = "HASHSECRET0001";
 pub const CLIENT_SECRET: &str = "client-secret";
@@ -19,41 +15,16 @@ const BASIC: &str = "Basic Y2xpZW50LWlkOmNsaWVudC1zZWNyZXQ=";
 pub const MADE: &str = "2025-11-30T20:00:00Z";
 const MADE_IN_VIETNAM: &str = "20251201030000";
 
-type Log = Arc<Mutex<Vec<String>>>;
-
-pub struct Gateway {
-    pub address: String,
-    log: Log,
-}
-
-impl Gateway {
-    pub async fn start() -> Self {
-        let log = Log::default();
-        let app = Router::new().fallback(serve).with_state(Arc::clone(&log));
-        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let address = format!("http://{}", listener.local_addr().unwrap());
-        tokio::spawn(async move { axum::serve(listener, app).await.unwrap() });
-        Self { address, log }
-    }
-
-    /// Returns and forgets the requests so far, each as `METHOD PATH BODY`.
-    pub fn take_requests(&self) -> Vec<String> {
-        std::mem::take(&mut self.log.lock().unwrap())
-    }
-}
-
-async fn serve(
-    State(log): State<Log>,
-    method: Method,
-    uri: Uri,
-    headers: HeaderMap,
-    body: String,
-) -> (StatusCode, Json<Value>) {
-    let path = uri.path();
-    log.lock().unwrap().push(format!("{method} {path} {body}"));
-    let authorization = headers.get("authorization").map(|v| v.to_str().unwrap());
-    let (status, body) = match (method.as_str(), path, authorization) {
-        ("POST", "/merchant_webapi/api/transaction", None) => (200, vnpay(&body.parse().unwrap())),
+pub fn respond(request: &Request) -> Response {
+    let path = request.path.as_str();
+    match (
+        request.method.as_str(),
+        path,
+        request.header("authorization"),
+    ) {
+        ("POST", "/merchant_webapi/api/transaction", None) => {
+            (200, vnpay(&request.body.parse().unwrap()))
+        }
         ("POST", "/v1/oauth2/token", Some(BASIC)) => (
             200,
             json!({"access_token": "A21token", "expires_in": 32_400}),
@@ -63,8 +34,7 @@ async fn serve(
             401,
             json!({"error_description": "Client Authentication failed"}),
         ),
-    };
-    (StatusCode::from_u16(status).unwrap(), Json(body))
+    }
 }
 
 fn sign(fields: &Value, names: &str) -> String {
@@ -101,7 +71,7 @@ fn vnpay(asked: &Value) -> Value {
 }
 
 /// Payment `ppN` has the order `ORDERN` and the capture `CAPTUREN`, for N of 1 and 2.
-fn paypal(path: &str) -> (u16, Value) {
+fn paypal(path: &str) -> Response {
     let money = json!({"currency_code": "USD", "value": "19.90"});
     let capture = |n: char| {
         json!({"id": format!("CAPTURE{n}"), "status": "COMPLETED", "amount": money, "custom_id": format!("pp{n}"),

@@ -1,8 +1,9 @@
 //! VNPay and PayPal in one table: a payment is stuck, looked up and resumed, and the customer gets a reply.
 
-use super::gateway::{CLIENT_SECRET, Gateway, HASH_SECRET, MADE};
+use super::gateway::{self, CLIENT_SECRET, HASH_SECRET, MADE};
 use super::{Shop, apply, assert_answer, json, plan, triage};
 use crate::support::command::Place;
+use crate::support::http::MockServer;
 
 const MAPPING: &str = r#"
     [schemas.shop.tables.payments]
@@ -25,8 +26,8 @@ const MAPPING: &str = r#"
 
 /// Each provider has one recorded payment and one whose response was lost. VNPay also has a
 /// declined one, and one whose row has the wrong time.
-pub async fn shop() -> (Shop, Gateway, Place) {
-    let gateway = Gateway::start().await;
+pub async fn shop() -> (Shop, MockServer, Place) {
+    let gateway = MockServer::start(gateway::respond).await;
     let rows = format!(
         "INSERT INTO shop.payments VALUES
            ('vn1', 'DH-101', 'vnpay', 'paid', 150000, 'VND', '14836001', '{MADE}'),
@@ -36,7 +37,7 @@ pub async fn shop() -> (Shop, Gateway, Place) {
            ('pp1', 'US-201', 'paypal', 'paid', 1990, 'USD', 'CAPTURE1', '{MADE}'),
            ('pp2', 'US-202', 'paypal', 'unknown', 1990, 'USD', NULL, '{MADE}')"
     );
-    let address = &gateway.address;
+    let address = gateway.url();
     let providers = format!(
         "[providers.vnpay]\nbase_url = '{address}'\nuser_env = 'TERMINAL'\nsecret_env = 'HASH'\n\
          [providers.paypal]\nbase_url = '{address}'"
@@ -103,10 +104,12 @@ async fn a_vnpay_payment_is_looked_up_resumed_and_explained() {
     finish(&place, "vn2", "DH-102", ["VND 150,000", "150.000"]);
     assert!(shop.rows().await.contains("vn2 paid 14836002, vn3 unknown"));
     for request in gateway.take_requests() {
-        let is_own_query = request.starts_with("POST /merchant_webapi/api/transaction ")
-            && request.contains(r#""vnp_Command":"querydr""#)
-            && request.contains(r#""vnp_TxnRef":"vn"#);
-        assert!(is_own_query && !request.contains(HASH_SECRET), "{request}");
+        assert_eq!(request.method, "POST");
+        assert_eq!(request.path, "/merchant_webapi/api/transaction");
+        let body: serde_json::Value = request.body.parse().unwrap();
+        assert_eq!(body["vnp_Command"], "querydr");
+        assert!(body["vnp_TxnRef"].as_str().unwrap().starts_with("vn"));
+        assert!(!request.body.contains(HASH_SECRET), "{body}");
     }
 }
 
@@ -118,11 +121,13 @@ async fn a_paypal_payment_is_looked_up_resumed_and_explained() {
     gateway.take_requests();
     triage(&place, "US-202", "en");
     let mut others = gateway.take_requests();
-    others.retain(|request| !request.starts_with("GET "));
-    assert_eq!(
-        others,
-        ["POST /v1/oauth2/token grant_type=client_credentials"]
-    );
+    others.retain(|request| request.method != "GET");
+    let [login] = others.as_slice() else {
+        panic!("{others:?}")
+    };
+    assert_eq!(login.method, "POST");
+    assert_eq!(login.path, "/v1/oauth2/token");
+    assert_eq!(login.body, "grant_type=client_credentials");
 }
 
 #[tokio::test(flavor = "multi_thread")]

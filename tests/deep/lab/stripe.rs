@@ -16,7 +16,7 @@ use super::contract::finish;
 use super::port::{Seen, Yours, serve};
 use crate::support::handing::{Two, brisk_service, never_arrived};
 use crate::support::scene::{Scene, Stuck};
-use crate::support::stripe::{Account, Card, Stripe, intent};
+use crate::support::stripe::{Card, Stripe, intent};
 
 /// A team's own code: it charges payment intents, and finds them again in the list, which has them at once.
 struct Shop {
@@ -150,7 +150,7 @@ async fn opened(name: &str) -> (Scene, Stripe, Shop, Two, Stuck) {
         ..brisk_service()
     };
     let mut scene = Scene::open("a provider like Stripe", down).await;
-    let stripe = Stripe::start().await;
+    let stripe = Stripe::start().await.with_page_size(2);
     let mut others: Vec<Value> = ["x", "y", "z"]
         .into_iter()
         .map(|other| intent(other, 4_250, "succeeded"))
@@ -158,7 +158,7 @@ async fn opened(name: &str) -> (Scene, Stripe, Shop, Two, Stuck) {
     for other in &mut others {
         other["created"] = engine::clock::now().0.timestamp().into();
     }
-    stripe.holds(others, Account::Usual);
+    stripe.set_objects(others);
     let shop = Shop::open(&mut scene, &stripe).await;
     let two = Box::pin(Two::asking(&mut scene, |_| stripe.adapter(PROVIDER))).await;
     let stuck = scene.stuck_as(std::iter::once((
@@ -174,7 +174,7 @@ async fn opened(name: &str) -> (Scene, Stripe, Shop, Two, Stuck) {
 async fn what_was_never_sent_is_handed_back_and_charged_once() {
     let (scene, stripe, shop, mut two, stuck) = opened("never").await;
     two.hand_back(&stuck).await;
-    assert_eq!(stripe.posted(), [], "nobody has charged yet");
+    assert_eq!(stripe.take_service_writes(), [], "nobody has charged yet");
     // A recoverer that starts twice, and a client that asks again, change nothing any more.
     for _ in 0..2 {
         serve(&shop.db, "shop-1", 3.0, &shop).await.unwrap();
@@ -186,10 +186,10 @@ async fn what_was_never_sent_is_handed_back_and_charged_once() {
         (&charge["status"], &charge["amount_received"]),
         (&"succeeded".into(), &4_250.into())
     );
-    let posted = stripe.posted();
+    let posted = stripe.take_service_writes();
     assert_eq!(posted.len(), 1, "{posted:?}");
     assert_eq!(
-        posted[0].key.as_deref(),
+        posted[0].header("idempotency-key"),
         Some("pay:shop-eu:never-ABCD"),
         "the record's own key"
     );
@@ -220,14 +220,14 @@ async fn what_was_never_sent_is_handed_back_and_charged_once() {
         over.to_string().contains("There is nothing to do."),
         "{over}"
     );
-    assert!(stripe.only_read_by_consoles() > 5);
+    assert!(stripe.take_requests() > 5);
     scene.close().await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn what_was_declined_is_cancelled_by_the_service_and_finished_as_failed() {
     let (scene, stripe, shop, mut two, stuck) = opened("declined").await;
-    stripe.next_card(Card::Declined);
+    stripe.set_card(Card::Declined);
     let (scope, key) = (stuck.id.scope.as_str(), stuck.id.key.as_str());
     assert!(
         matches!(shop.charge(scope, key).await, Seen::NotCertain(_)),
@@ -297,10 +297,10 @@ async fn what_was_declined_is_cancelled_by_the_service_and_finished_as_failed() 
         .map(|one| one["amount_received"].as_i64().unwrap())
         .sum();
     assert_eq!(
-        (taken, stripe.posted().len()),
+        (taken, stripe.take_service_writes().len()),
         (0, 2),
         "one charge was tried, and cancelled"
     );
-    assert!(stripe.only_read_by_consoles() > 1);
+    assert!(stripe.take_requests() > 1);
     scene.close().await;
 }

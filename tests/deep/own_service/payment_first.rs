@@ -3,9 +3,9 @@
 use serde_json::{Value, json};
 use sqlx::{AssertSqlSafe, Connection as _, PgConnection};
 
-use super::provider::ChargeStatus;
 use super::schema::Schema;
 use super::service::{Died, Job, Response, Stop};
+use crate::support::generic_provider::ChargeStatus;
 
 pub async fn work(job: &Job, database: &mut PgConnection) -> Result<Response, Died> {
     let Some(attempt) = take_lease(job, database).await? else {

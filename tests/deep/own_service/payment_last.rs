@@ -4,8 +4,8 @@
 use serde_json::{Value, json};
 use sqlx::{Connection as _, PgConnection};
 
-use super::provider::{Charge, ChargeStatus};
 use super::service::{Died, Job, Response, Stop};
+use crate::support::generic_provider::{Charge, ChargeStatus};
 
 pub async fn work(job: &Job, database: &mut PgConnection) -> Result<Response, Died> {
     if take_lease(job, database).await? {

@@ -16,10 +16,10 @@ use sqlx::{Connection as _, PgConnection};
 use tokio::net::TcpListener;
 use tokio::task::JoinHandle;
 
-use super::barrier::{Barrier, Stopped};
-use super::provider::{Charge, ChargeRequest};
 use super::schema::Schema;
 use super::{payment_first, payment_last, wall_clock};
+use crate::support::barrier::{Barrier, Stopped};
+use crate::support::generic_provider::{Charge, ChargeRequest};
 
 #[derive(Debug, Clone, Serialize, Deserialize)]
 pub struct Purchase {

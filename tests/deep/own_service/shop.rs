@@ -9,13 +9,13 @@ use sqlx::{AssertSqlSafe, ConnectOptions as _, Connection as _, PgConnection};
 use tempfile::TempDir;
 use tokio::task::{JoinHandle, spawn_blocking};
 
-use super::barrier::Stopped;
 use super::operator::{Operator, Report};
-use super::provider::Provider;
 use super::schema::Schema;
 use super::service::{Fate, Purchase, Response, Service, Stop, StoppedWorker};
+use crate::support::barrier::Stopped;
 use crate::support::cluster::fresh_database;
 use crate::support::command::Place;
+use crate::support::generic_provider::Provider;
 use crate::support::{PATIENCE, now};
 
 pub const KEY: &str = "k-lamp";
@@ -58,8 +58,13 @@ impl Shop {
         if configuration.contains("[environments.production]") {
             provider.go_live();
         }
-        let service =
-            Service::start(schema, database.admin_options(), &provider.url, &access_log).await;
+        let service = Service::start(
+            schema,
+            database.admin_options(),
+            provider.address(),
+            &access_log,
+        )
+        .await;
         for number in 1..=3 {
             let purchase = Purchase {
                 order: format!("o-{number}"),
@@ -72,7 +77,7 @@ impl Shop {
             assert_eq!(response.code, 201);
         }
         let configuration = configuration
-            .replace("PROVIDER_URL", &provider.url)
+            .replace("PROVIDER_URL", provider.address())
             .replace("ACCESS_LOG", access_log.to_str().unwrap());
         let role_suffix = install(&database, &configuration).await;
         Self {
