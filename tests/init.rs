@@ -3,7 +3,6 @@
 mod recovery;
 mod shops;
 
-use demo::cluster::LabDatabase;
 use demo::sql;
 use discover::{Certainty, Discovery, Inspector, Proposal, Relation};
 use mapping::Source;
@@ -12,12 +11,11 @@ use sqlx::{ConnectOptions as _, PgConnection};
 use store::options::StoreOptions;
 use store::postgres::PgStore;
 
-use crate::support::cluster::{fresh_database, shared};
+use crate::support::cluster::{WatchedDatabase, fresh_database};
 use crate::support::command::Place;
-use crate::support::proof::LogGuard;
 
 /// A database with these tables, and a login that may only read them.
-async fn made(tables: &str) -> (LabDatabase, PgConnectOptions) {
+async fn made(tables: &str) -> (WatchedDatabase, PgConnectOptions) {
     let mut database = fresh_database("init").await;
     let login = database.create_login("reader", &[]).await.unwrap();
     let mut admin: PgConnection = database.admin_options().connect().await.unwrap();
@@ -35,7 +33,6 @@ async fn made(tables: &str) -> (LabDatabase, PgConnectOptions) {
 }
 
 async fn found(tables: &str) -> Discovery {
-    let _log = LogGuard::over(shared().await);
     let (_database, reader) = made(tables).await;
     Inspector::new(&PgStore::new(StoreOptions::new(reader)))
         .discover()

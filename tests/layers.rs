@@ -1,14 +1,15 @@
-//! Scans the source for what neither the compiler nor clippy can check: that nothing deletes, that
-//! providers are only read from, and that the pure crates do no IO.
+//! Scans every crate except the demo for SQL that deletes and for HTTP requests other than GET.
 //!
 //! Each scan is also run on bad examples, because a scan that matches nothing would always pass.
 
+mod lints;
 mod queries;
 mod rules;
 
+use std::collections::BTreeSet;
 use std::path::PathBuf;
 
-use crate::support::source::{Source, files, read, rust_files};
+use crate::support::source::{Source, rust_files};
 use rules::Broken;
 
 fn root() -> PathBuf {
@@ -41,39 +42,12 @@ fn no_shipped_statement_removes_anything() {
     assert_kept(&queries::all(&root()));
 }
 
-/// sqlx runs a string that is not a literal only through `AssertSqlSafe`. With a single such call,
-/// every statement has passed the store's gate.
 #[test]
-fn sql_reaches_the_database_through_one_call() {
+fn only_one_crate_has_a_gate_that_may_name_delete() {
     let sources = rust_files(&root());
-    let calls: Vec<&str> = sources
-        .iter()
-        .filter(|source| source.room() != "demo")
-        .flat_map(|source| source.code.matches("AssertSqlSafe(").map(|_| source.room()))
-        .collect();
-    assert_eq!(calls, ["store"]);
-}
-
-/// `autotests` is off, so a file that no module declares would silently not run.
-#[test]
-fn every_test_file_is_declared() {
-    let root = root();
-    let mut paths = files(&root, "tests", "rs");
-    // The fuzz targets are a package of their own.
-    paths.retain(|path| !path.starts_with("tests/fuzz/"));
-    for path in paths {
-        let module = path.strip_suffix(".rs").unwrap();
-        let parent = match module.rsplit_once('/').unwrap() {
-            ("tests", "main" | "deep" | "release") => continue,
-            ("tests", _) => "tests/main",
-            (folder, _) => folder,
-        };
-        let declaration = format!("mod {};", module.rsplit('/').next().unwrap());
-        assert!(
-            read(&root, &format!("{parent}.rs")).contains(&declaration),
-            "{path}"
-        );
-    }
+    let gates = sources.iter().filter(|source| rules::is_gate(source));
+    let crates: BTreeSet<&str> = gates.map(Source::room).collect();
+    assert_eq!(crates.len(), 1, "{crates:?}");
 }
 
 /// The rules one bad file breaks, as sentences.
@@ -88,24 +62,14 @@ fn broken_by(path: &str, text: &str) -> Vec<String> {
 fn the_gate_catches_every_kind_of_wrong_file() {
     let cases: &[(&str, &str, &str)] = &[
         (
-            "crates/console/src/ui/a.rs",
-            "use ratatui::crossterm::event;",
-            "only src/shell may use crossterm",
+            "crates/new/src/a.rs",
+            "client.patch(url)",
+            "only asked with GET",
         ),
         (
-            "crates/payments/src/a.rs",
-            "let x = std::env::var(N);",
-            "are pure",
-        ),
-        (
-            "crates/console/src/a.rs",
-            "span.style(Color::Red)",
-            "colours are named only",
-        ),
-        (
-            "crates/console/src/ui/a.rs",
-            "\"x\".light_red()",
-            "colours are named only",
+            "crates/new/src/gateway.rs",
+            "let q = \"DELETE FROM t\";",
+            "DELETE and TRUNCATE stand only",
         ),
         (
             "crates/store/src/a.rs",
@@ -161,25 +125,21 @@ fn the_gate_lets_good_files_through() {
         ),
         (
             "crates/console/src/ui/a.rs",
-            "let style = base.patch(other);",
+            "let style = style.patch(other);",
         ),
         (
             "crates/console/src/a.rs",
-            "use payments::Id;\n// crossterm::event and Color::Red are for others\n",
-        ),
-        (
-            "crates/console/src/ui/theme.rs",
-            "use ratatui::style::Color;\nconst C: Color = Color::Red;\n",
+            "// DELETE FROM t and client.post(url) are forbidden.\n",
         ),
         ("crates/provider/src/fixed.rs", "client.post(url)"),
-        ("src/shell/a.rs", "use crossterm::event;\n"),
+        ("crates/demo/src/a.rs", "client.post(url)"),
         (
             "crates/demo/src/a.rs",
             "sqlx::query(\"DELETE FROM idempotency_keys\")",
         ),
         (
             "crates/payments/src/a.rs",
-            "let why = \"Deleting is not possible here\";\nlet x = self.tokio;\n#[cfg(test)]\nmod tests { use std::fs; }\n",
+            "let why = \"Deleting is not possible here\";\n#[cfg(test)]\nmod tests { fn f() { client.post(url); } }\n",
         ),
         (
             "crates/mapping/src/gate.rs",

@@ -4,9 +4,8 @@ use demo::cluster::LabDatabase;
 use demo::sql;
 use sqlx::ConnectOptions as _;
 
-use crate::support::cluster::{fresh_database, shared};
+use crate::support::cluster::{WatchedDatabase, fresh_database};
 use crate::support::command::{Place, Ran};
-use crate::support::proof::LogGuard;
 
 const PAGE: &str = include_str!("../docs/rules.md");
 
@@ -58,7 +57,7 @@ fn configured(section: &str, files: &[(&str, &str)]) -> Place {
 }
 
 /// The shop's database, and the address of a login that may only read it.
-async fn shop() -> (LabDatabase, String) {
+async fn shop() -> (WatchedDatabase, String) {
     let mut database = fresh_database("rules").await;
     let login = database.create_login("reader", &[]).await.unwrap();
     let grant = format!("GRANT pg_read_all_data TO {}", sql::ident(&login.name));
@@ -88,7 +87,6 @@ fn metric(name: &str, id: &str) -> String {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_example_of_the_manual_finds_a_payment_that_was_refunded_too_much() {
-    let _log = LogGuard::over(shared().await);
     let (database, address) = shop().await;
     let place = configured(block("toml"), &[("refunds.sql", block("sql"))])
         .with("UNSTUCK_DATABASE_URL", &address);
@@ -113,7 +111,6 @@ async fn the_example_of_the_manual_finds_a_payment_that_was_refunded_too_much() 
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_rule_without_a_window_checks_all_rows_and_needs_no_ids() {
-    let _log = LogGuard::over(shared().await);
     let (_database, address) = shop().await;
     let query = "SELECT 'refund ' || id AS detail FROM refunds WHERE created_at < $2";
     let place = configured(FOLDER, &[("old.sql", &rule("T1", query))])
@@ -125,7 +122,6 @@ async fn a_rule_without_a_window_checks_all_rows_and_needs_no_ids() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_rule_that_does_not_fit_the_database_is_not_known() {
-    let _log = LogGuard::over(shared().await);
     let (_database, address) = shop().await;
     let cases = [
         (
@@ -227,7 +223,6 @@ fn a_missing_folder_and_an_unknown_id_are_mistakes() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_rule_that_is_switched_off_is_shown_as_off_and_raises_no_alarm() {
-    let _log = LogGuard::over(shared().await);
     let (database, address) = shop().await;
     run_sql(&database, "UPDATE payments SET invoice = 'inv-1'").await;
     let files = [("refunds.sql", block("sql"))];
@@ -247,7 +242,6 @@ async fn a_rule_that_is_switched_off_is_shown_as_off_and_raises_no_alarm() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn hundreds_of_violations_are_all_counted() {
-    let _log = LogGuard::over(shared().await);
     let (database, address) = shop().await;
     let paid_twice = "INSERT INTO payments
         SELECT g, 'twice-' || g / 2, 1000, 'EUR', 'paid', now() - interval '1 hour' FROM generate_series(100, 999) g";

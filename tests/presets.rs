@@ -2,12 +2,11 @@
 
 use std::process::Stdio;
 
-use demo::cluster::LabDatabase;
 use demo::sql;
 use serde_json::{Value, json};
 use sqlx::{ConnectOptions as _, PgConnection};
 
-use crate::support::cluster::fresh_database;
+use crate::support::cluster::{WatchedDatabase, fresh_database};
 use crate::support::command::{Place, Ran};
 use crate::support::stripe::{Fault, Stripe, intent, seconds_ago, with_fields};
 
@@ -50,7 +49,7 @@ async fn start_stripe(application: &Application) -> Stripe {
 }
 
 struct Shop {
-    _database: LabDatabase,
+    _database: WatchedDatabase,
     admin: PgConnection,
     stripe: Stripe,
     place: Place,

@@ -4,6 +4,7 @@ pub mod acting;
 pub mod barrier;
 pub mod cluster;
 pub mod command;
+mod compiled_files;
 pub mod console;
 pub mod decisions;
 pub mod demo;

@@ -38,6 +38,7 @@ mod metrics;
 mod responses;
 
 pub(super) use live::summary_json;
+pub use metrics::declared_metrics;
 
 /// Queries every database once, in parallel, and prints the result.
 pub async fn run(

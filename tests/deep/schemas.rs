@@ -1,11 +1,10 @@
 //! The shapes that real payment schemas have, each with rows: `init --yes`, then `check --json`.
 
-use demo::cluster::LabDatabase;
 use demo::sql;
 use serde_json::{Value, json};
 use sqlx::{ConnectOptions as _, PgConnection};
 
-use crate::support::cluster::fresh_database;
+use crate::support::cluster::{WatchedDatabase, fresh_database};
 use crate::support::command::Place;
 
 /// What the files make their rows from: five that are open and late, two young ones, and many that are over.
@@ -35,7 +34,7 @@ pub struct Described {
     pub place: Place,
     pub said: String,
     pub url: String,
-    pub database: LabDatabase,
+    pub database: WatchedDatabase,
 }
 
 impl Described {

@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use regex::Regex;
 use serde_json::Value;
 
-use super::pages::{names_in, page, product_files, rows, section};
+use super::pages::{names_in, page, rows, section};
 use crate::support::command::Place;
 use crate::support::generic_provider::Provider;
 use crate::support::store::{Ground, Tables};
@@ -212,13 +212,8 @@ fn documented_metrics(text: &str) -> BTreeMap<&str, Vec<&str>> {
 
 #[test]
 fn every_declared_metric_is_documented() {
-    let list = Regex::new(r"(?s)const METRICS\b.*?\n\];").unwrap();
-    let name = Regex::new(r#"\(\s*"([a-z_]+)","#).unwrap();
-    let code: String = product_files("rs").iter().map(|path| page(path)).collect();
-    let declared: BTreeSet<String> = list
-        .find_iter(&code)
-        .flat_map(|list| name.captures_iter(list.as_str()))
-        .map(|found| format!("unstuck_{}", &found[1]))
+    let declared: BTreeSet<String> = unstuck::cli::check::declared_metrics()
+        .map(|(name, _)| format!("unstuck_{name}"))
         .collect();
     let text = page("docs/metrics.md");
     let documented = documented_metrics(&text).into_keys().map(str::to_owned);

@@ -5,8 +5,6 @@ use std::path::PathBuf;
 
 use regex::Regex;
 
-use crate::support::source::files;
-
 pub fn root() -> PathBuf {
     PathBuf::from(env!("CARGO_MANIFEST_DIR"))
 }
@@ -46,14 +44,6 @@ pub fn code_words(page: &str) -> Vec<(usize, String)> {
         }
     }
     words
-}
-
-/// Returns the paths of the product's files with this extension, without its tests.
-pub fn product_files(extension: &str) -> Vec<String> {
-    let mut paths = files(&root(), "src", extension);
-    paths.extend(files(&root(), "crates", extension));
-    paths.retain(|path| !path.contains("/tests"));
-    paths
 }
 
 /// Returns the part of a page from a `##` heading up to the next one.

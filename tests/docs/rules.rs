@@ -6,9 +6,8 @@ use payments::ids::ProviderName;
 use payments::live::{Status, Summary, UnfinishedWindow, rule_reports};
 use payments::rule::Severity;
 use payments::time::Instant;
-use regex::Regex;
 
-use super::pages::{generated, page, product_files, root, rows, section, table};
+use super::pages::{generated, page, root, rows, section, table};
 use crate::support::source::files;
 
 fn level(severity: Severity) -> &'static str {
@@ -104,13 +103,7 @@ fn the_page_of_built_in_rules_is_current() {
 
 #[test]
 fn the_recovery_table_has_every_row_that_the_code_returns() {
-    let decision = Regex::new(r"Decision::(?:new|refuse|wait)\(\s*(\d+),").unwrap();
-    let mut paths = product_files("rs");
-    paths.retain(|path| path.starts_with("crates/payments/src/recovery"));
-    let code: String = paths.iter().map(|path| page(path)).collect();
-    let returned = decision.captures_iter(&code);
-    let returned: BTreeSet<u8> = returned.map(|found| found[1].parse().unwrap()).collect();
-
+    let returned: BTreeSet<u8> = payments::recovery::Decision::ROWS.collect();
     let text = page("docs/recovery-table.md");
     let listed = rows(section(&text, "The table"));
     let listed: BTreeSet<u8> = listed

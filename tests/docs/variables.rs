@@ -1,33 +1,80 @@
 //! The manual names the environment variables that the program reads, and no others.
 
+use std::cell::RefCell;
 use std::collections::BTreeSet;
 
 use regex::Regex;
+use unstuck::cli::args::Common;
+use unstuck::cli::config::{self, ConfigInputs};
+use unstuck::cli::install::INSTALL_URL;
+use unstuck::cli::settings::{DATABASE_URL, Settings};
 
-use super::pages::{generated, page, pages, product_files, root, table};
-use crate::support::source::files;
+use super::pages::{code_words, generated, page, pages, table};
 
-/// Variables for building and testing the program, which users never set.
-const INTERNAL: &[&str] = &[
-    "UNSTUCK_BUNDLED_ARCHIVE",
-    "UNSTUCK_FAULT_LINE",
-    "UNSTUCK_PANIC",
-    "UNSTUCK_VERSION",
+const PAGE: &str = "docs/environment.md";
+
+/// The variables that are used outside the settings.
+const OUTSIDE_SETTINGS: [&str; 6] = [
+    INSTALL_URL,
+    "TERM",
+    "UNSTUCK_FINISH_ENVIRONMENT",
+    "UNSTUCK_LAB_SERVER_URL",
+    "UNSTUCK_POSTGRES_BIN",
+    "XDG_STATE_HOME",
 ];
+
+/// The variables that only the tests read.
+const FOR_TESTS: [&str; 3] = ["UNSTUCK_BLESS", "UNSTUCK_FAULTS_DEEP", "UNSTUCK_WORLD_SEED"];
+
+/// Returns the variables that are read to find the configuration and resolve the settings. No connection is opened.
+fn read_by_settings(address: &str) -> BTreeSet<String> {
+    let empty = tempfile::tempdir().unwrap();
+    let names = RefCell::new(BTreeSet::new());
+    let variable = |name: &str| {
+        names.borrow_mut().insert(name.to_owned());
+        match name {
+            DATABASE_URL => Some(address.to_owned()),
+            "HOME" | "PGSYSCONFDIR" => Some(empty.path().display().to_string()),
+            _ => None,
+        }
+    };
+    let inputs = ConfigInputs {
+        variable: &variable,
+        here: empty.path(),
+        system: empty.path(),
+    };
+    let config = config::load(None, &inputs).unwrap();
+    Settings::resolve(&Common::default(), config, &variable).unwrap();
+    names.take()
+}
+
+/// Returns the variable of each credential, with the name of its adapter.
+fn adapter_secrets() -> Vec<(String, &'static str)> {
+    let secret = Regex::new("(?m)^\\w*env = \"(\\w+)\"").unwrap();
+    let secrets = provider::BUILT_IN.iter().flat_map(|(adapter, text)| {
+        let variables = secret.captures_iter(text);
+        variables.map(move |found| (found[1].to_owned(), *adapter))
+    });
+    secrets.collect()
+}
+
+fn used_variables() -> BTreeSet<String> {
+    let mut names = read_by_settings("host=127.0.0.1");
+    names.extend(read_by_settings("service=absent"));
+    names.extend(adapter_secrets().into_iter().map(|(name, _)| name));
+    names.extend(OUTSIDE_SETTINGS.map(str::to_owned));
+    names
+}
 
 #[test]
 fn every_variable_the_pages_name_is_read_somewhere() {
     let variable = Regex::new("UNSTUCK_[A-Z_]+").unwrap();
-    let mut paths = product_files("toml");
-    for folder in ["src", "crates", "tests"] {
-        paths.extend(files(&root(), folder, "rs"));
-    }
-    let code: String = paths.iter().map(|path| page(path)).collect();
+    let used = used_variables();
     for name in pages() {
         for found in variable.find_iter(&page(&name)) {
             let found = found.as_str();
             assert!(
-                code.contains(&format!("\"{found}\"")),
+                used.contains(found) || FOR_TESTS.contains(&found),
                 "{name}: nothing reads {found}"
             );
         }
@@ -36,25 +83,13 @@ fn every_variable_the_pages_name_is_read_somewhere() {
 
 #[test]
 fn every_variable_that_is_read_is_on_the_page() {
-    let name = "docs/environment.md";
-    let secret = Regex::new("(?m)^\\w*env = \"(\\w+)\"").unwrap();
-    let secrets = provider::BUILT_IN.iter().flat_map(|(adapter, text)| {
-        let variables = secret.captures_iter(text);
-        variables.map(move |found| [format!("`{}`", &found[1]), format!("`{adapter}`")])
-    });
-    generated(name, "secrets", &table(["variable", "adapter"], secrets));
+    let secrets = adapter_secrets()
+        .into_iter()
+        .map(|(name, adapter)| [format!("`{name}`"), format!("`{adapter}`")]);
+    generated(PAGE, "secrets", &table(["variable", "adapter"], secrets));
 
-    let literal = Regex::new("\"((?:UNSTUCK_|PG|XDG_|LC_)[A-Z_]+|NO_COLOR|LANG|TERM)\"").unwrap();
-    let text = page(name);
-    let mut missing = BTreeSet::new();
-    for path in product_files("rs") {
-        let code = page(&path);
-        let code = code.split("#[cfg(test)]\nmod tests {").next().unwrap();
-        for (_, [variable]) in literal.captures_iter(code).map(|found| found.extract()) {
-            if !INTERNAL.contains(&variable) && !text.contains(&format!("`{variable}`")) {
-                missing.insert(format!("{variable} ({path})"));
-            }
-        }
-    }
-    assert!(missing.is_empty(), "add these to {name}: {missing:?}");
+    let variable = Regex::new("^[A-Z][A-Z_]*[A-Z]$").unwrap();
+    let words = code_words(&page(PAGE)).into_iter().map(|(_, word)| word);
+    let documented: BTreeSet<String> = words.filter(|word| variable.is_match(word)).collect();
+    assert_eq!(documented, used_variables());
 }

@@ -3,13 +3,11 @@
 use std::io::Write as _;
 use std::process::Stdio;
 
-use demo::cluster::LabDatabase;
 use sqlx::ConnectOptions as _;
 
 use super::{finds, made};
-use crate::support::cluster::shared;
+use crate::support::cluster::WatchedDatabase;
 use crate::support::command::{Place, Ran};
-use crate::support::proof::LogGuard;
 
 /// The payment row is written first and carries the key. Both rows and the response hold customers' data.
 const TICKETS: &str = "
@@ -54,7 +52,7 @@ const TOP_UPS: &str = "
     FROM payments;
     INSERT INTO idempotent_requests VALUES ('acct-9', 'r9', 'ERRORED', NULL, NULL, now() - interval '1 hour', now() - interval '1 hour')";
 
-pub(super) async fn service(tables: &str) -> (LabDatabase, Place) {
+pub(super) async fn service(tables: &str) -> (WatchedDatabase, Place) {
     let (database, reader) = made(tables).await;
     let place = Place::new().with("UNSTUCK_DATABASE_URL", reader.to_url_lossy().as_str());
     (database, place)
@@ -97,7 +95,6 @@ pub(super) fn assert_has_lines(text: &str, expected: &str) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn finished_rows_become_placeholders_and_no_customer_data_is_copied() {
-    let _log = LogGuard::over(shared().await);
     let (_database, place) = service(TICKETS).await;
     let text = init(&place);
     assert_has_lines(
@@ -124,7 +121,6 @@ async fn finished_rows_become_placeholders_and_no_customer_data_is_copied() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_payment_that_is_written_last_is_linked_through_the_response() {
-    let _log = LogGuard::over(shared().await);
     let (_database, place) = service(TOP_UPS).await;
     assert_has_lines(
         &init(&place),
@@ -143,7 +139,6 @@ async fn a_payment_that_is_written_last_is_linked_through_the_response() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn orders_that_were_paid_twice_do_not_turn_the_rule_off() {
-    let _log = LogGuard::over(shared().await);
     let (_database, place) = service(TOP_UPS).await;
     assert_has_lines(&init(&place), "order_paid = \"once\"");
     let check = place.run(&["check", "--audit", "--format", "prometheus"]);
@@ -152,7 +147,6 @@ async fn orders_that_were_paid_twice_do_not_turn_the_rule_off() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_person_is_asked_what_rows_cannot_tell() {
-    let _log = LogGuard::over(shared().await);
     let (_database, place) = service(TOP_UPS).await;
     let answers = ["several", "no", "90", "90s", "{charge}", "top:{key}"];
     let ran = init_with_answers(&place, &answers);
@@ -173,7 +167,6 @@ async fn a_person_is_asked_what_rows_cannot_tell() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn running_again_neither_repeats_the_block_nor_brings_back_what_was_removed() {
-    let _log = LogGuard::over(shared().await);
     let (_database, place) = service(TOP_UPS).await;
     let first = init(&place);
     assert_eq!(init(&place), first);
@@ -232,7 +225,6 @@ async fn a_number_that_equals_a_payment_id_by_chance_is_no_link() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_commented_out_lines_are_accepted_once_a_person_has_completed_them() {
-    let _log = LogGuard::over(shared().await);
     let (_database, place) = service(TICKETS).await;
     let uncommented: String = init(&place)
         .replace("https://provider.example/api", "http://127.0.0.1:1")

@@ -4,9 +4,7 @@ use serde_json::{Value, json};
 
 use super::recovery::{assert_has_lines, configuration, init, init_with_answers, service};
 use super::{finds, found};
-use crate::support::cluster::shared;
 use crate::support::command::Place;
-use crate::support::proof::LogGuard;
 use crate::support::stripe::{Stripe, intent};
 
 /// The currency is two tables away. The id is in text that is usually JSON. Bookings 1 to 5 are paid by card, 6 is stuck,
@@ -104,7 +102,6 @@ fn with_provider(place: Place, stripe: &Stripe) -> Place {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn foreign_keys_lead_to_code_currency_and_email_and_broken_json_does_no_harm() {
-    let _log = LogGuard::over(shared().await);
     let (database, place) = service(THEATRE).await;
     let text = init(&place);
     assert_has_lines(
@@ -135,7 +132,6 @@ async fn foreign_keys_lead_to_code_currency_and_email_and_broken_json_does_no_ha
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_provider_shows_the_links_and_the_mode_and_its_section_is_kept() {
-    let _log = LogGuard::over(shared().await);
     let (database, place) = service(THEATRE).await;
     // The booking's row number equals the payment's, and the customer's differs in every row. Neither names the payment.
     let stripe = theatre_stripe(|number| {
@@ -169,7 +165,6 @@ async fn the_provider_shows_the_links_and_the_mode_and_its_section_is_kept() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_provider_that_is_turned_on_later_gets_its_links() {
-    let _log = LogGuard::over(shared().await);
     let (_database, place) = service(THEATRE).await;
     let stripe = theatre_stripe(
         |number| json!({ "t": format!("00000000-0000-4000-8000-00000000000{number}") }),
@@ -188,7 +183,6 @@ async fn a_provider_that_is_turned_on_later_gets_its_links() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_charges_correct_the_unit_and_supply_a_missing_currency() {
-    let _log = LogGuard::over(shared().await);
     let tables = "
         CREATE TABLE payments (id serial PRIMARY KEY, amount int NOT NULL, status text NOT NULL, ref text, created_at timestamptz NOT NULL);
         INSERT INTO payments (amount, status, ref, created_at) SELECT 10 + g, 'paid', 'pi_T' || g, now() FROM generate_series(1, 4) g";
@@ -207,7 +201,6 @@ async fn the_charges_correct_the_unit_and_supply_a_missing_currency() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_key_of_another_account_teaches_nothing_and_the_file_still_works() {
-    let _log = LogGuard::over(shared().await);
     let (_database, place) = service(THEATRE).await;
     let stripe = Stripe::start().await.with_page_size(2);
     let place = with_provider(place, &stripe);
@@ -225,7 +218,6 @@ async fn a_key_of_another_account_teaches_nothing_and_the_file_still_works() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_person_can_add_the_provider_and_name_the_environment() {
-    let _log = LogGuard::over(shared().await);
     let (_database, place) = service(THEATRE).await;
     let stripe = theatre_stripe(|number| json!({ "order_id": number.to_string() })).await;
     let place = place.with("UNSTUCK_STRIPE_KEY", "rk_test_1");
@@ -239,7 +231,6 @@ async fn a_person_can_add_the_provider_and_name_the_environment() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn an_unpaid_order_stands_in_for_its_payment_and_keeps_its_id_when_it_is_paid() {
-    let _log = LogGuard::over(shared().await);
     let (database, place) = service(BAKERY).await;
     let text = init(&place);
     let roles = ["id", "status", "amount", "currency", "provider"];
@@ -280,7 +271,6 @@ async fn values_decide_which_column_is_the_providers_and_a_session_is_the_fallba
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_id_may_be_in_a_child_table_and_the_method_in_a_parent() {
-    let _log = LogGuard::over(shared().await);
     let tables = r#"
         CREATE TABLE payment_methods (id int PRIMARY KEY, name text NOT NULL);
         CREATE TABLE payments (id int PRIMARY KEY, payment_method_id int NOT NULL REFERENCES payment_methods, amount_cents int NOT NULL,
@@ -336,7 +326,6 @@ async fn attempts_are_the_payments_and_their_public_id_is_preferred_to_the_row_n
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn order_numbers_that_repeat_between_shops_are_no_double_payments() {
-    let _log = LogGuard::over(shared().await);
     let tables = "
         CREATE TABLE orders (id serial PRIMARY KEY, shop_id int NOT NULL, number int NOT NULL, total_cents int NOT NULL, currency text,
           status text NOT NULL, stripe_id text, created_at timestamptz NOT NULL, UNIQUE (shop_id, number));
@@ -350,7 +339,6 @@ async fn order_numbers_that_repeat_between_shops_are_no_double_payments() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn each_provider_of_a_gateway_column_gets_its_rows_and_its_section() {
-    let _log = LogGuard::over(shared().await);
     let tables = "
         CREATE TABLE payments (id serial PRIMARY KEY, gateway text NOT NULL, transaction_id text, amount bigint NOT NULL,
           currency text NOT NULL, status text NOT NULL, created_at timestamptz NOT NULL);
@@ -371,7 +359,6 @@ async fn each_provider_of_a_gateway_column_gets_its_rows_and_its_section() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn the_ids_show_the_provider_even_where_a_method_is_called_paypal() {
-    let _log = LogGuard::over(shared().await);
     let tables = "
         CREATE TABLE payments (id serial PRIMARY KEY, method text NOT NULL, provider_ref text, amount bigint NOT NULL,
           currency text NOT NULL, status text NOT NULL, created_at timestamptz NOT NULL);

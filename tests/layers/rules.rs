@@ -27,55 +27,14 @@ impl Broken {
 
 /// Every rule of this file over one source.
 pub fn all(source: &Source) -> Vec<Broken> {
-    let mut broken = world(source);
-    broken.extend(terminal(source));
-    broken.extend(colours(source));
-    broken.extend(no_delete(source));
+    let mut broken = no_delete(source);
     broken.extend(provider_only_reads(source));
     broken
 }
 
-/// The console draws on a canvas and reaches no terminal, also not through ratatui.
-pub fn terminal(source: &Source) -> Vec<Broken> {
-    let hidden = pattern(r"\bcrossterm\s*::");
-    only_in(
-        source,
-        &["console"],
-        &hidden,
-        "only src/shell may use crossterm, also through ratatui",
-    )
-}
-
-/// The pure crates use no files, network, environment, processes or threads.
-pub fn world(source: &Source) -> Vec<Broken> {
-    let touched = pattern(
-        r"\bstd\s*::\s*(fs|net|env|process|thread|os)\b|\binclude_bytes!|\bstd\s*::\s*io\s*::\s*std",
-    );
-    let rule = "payments, guard, monitor, triage and console are pure: no files, network, environment, process or thread";
-    only_in(
-        source,
-        &["payments", "guard", "monitor", "triage", "console"],
-        &touched,
-        rule,
-    )
-}
-
-/// Colours are named in the theme and nowhere else.
-pub fn colours(source: &Source) -> Vec<Broken> {
-    if source.path == "crates/console/src/ui/theme.rs"
-        || source.path.starts_with("crates/console/src/ui/theme/")
-    {
-        return Vec::new();
-    }
-    let names = "black|red|green|yellow|blue|magenta|cyan|gray|dark_gray|white|light_(?:red|green|yellow|blue|magenta|cyan)";
-    let named = pattern(&format!(
-        r"\bColor\s*::\s*\w+|\bstyle\s*::\s*(?:palette|Color)\b|\.(?:on_)?(?:{names})\(\)"
-    ));
-    report(
-        source,
-        &named,
-        "colours are named only in crates/console/src/ui/theme.rs: use a role of the theme",
-    )
+/// Whether a file belongs to the SQL gate, which has to name the statements that it refuses.
+pub fn is_gate(source: &Source) -> bool {
+    pattern(r"^crates/\w+/src/gate(?:\.rs$|/)").is_match(&source.path)
 }
 
 /// No text of ours asks a database to remove anything.
@@ -83,9 +42,7 @@ pub fn colours(source: &Source) -> Vec<Broken> {
 /// A statement of removal stands nowhere. The bare words stand where a person reads them (a right
 /// that the role does not have); the console reaches no database, so no word of theirs can become SQL.
 pub fn no_delete(source: &Source) -> Vec<Broken> {
-    let refusal_list = source.path == "crates/mapping/src/gate.rs"
-        || source.path.starts_with("crates/mapping/src/gate/");
-    if source.room() == "demo" || refusal_list {
+    if source.room() == "demo" || is_gate(source) {
         return Vec::new();
     }
     let statements = r"(?i:\bdelete\s+from\s+\w|\btruncate\s+(?:table|only)\s+\w|\bdrop\s+(?:table|schema|database|index)\s+\w)";
@@ -96,7 +53,7 @@ pub fn no_delete(source: &Source) -> Vec<Broken> {
             "no statement of removal stands anywhere but in crates/demo/src",
         )
     } else {
-        let rule = "DELETE and TRUNCATE stand only in crates/demo/src, in the refusal lists of crates/mapping/src/gate, and as words to read in the console";
+        let rule = "DELETE and TRUNCATE stand only in crates/demo/src, in the refusal lists of the SQL gate, and as words to read in the console";
         (pattern(&format!("{statements}|{words}")), rule)
     };
     let mut broken = report(source, &looked_for, rule);
@@ -112,23 +69,16 @@ const FIXED_REQUESTS: &str = "crates/provider/src/fixed.rs";
 /// Nothing outside the demo can send a provider anything but GET, except through the one call that
 /// builds the fixed requests.
 pub fn provider_only_reads(source: &Source) -> Vec<Broken> {
+    if source.room() == "demo" {
+        return Vec::new();
+    }
     let verbs = pattern(
-        r"\.(?:post|put|patch|delete)\s*\(|\bMethod\s*::\s*(?:POST|PUT|PATCH|DELETE|CONNECT|from_bytes)|\bClient\s*::\s*request\b",
+        r"\bstyle\.patch\(|\.(?:post|put|patch|delete)\s*\(|\bMethod\s*::\s*(?:POST|PUT|PATCH|DELETE|CONNECT|from_bytes)|\bClient\s*::\s*request\b",
     );
     let rule = "outside the demo a provider is only asked with GET, or with a fixed request";
-    let rooms = [
-        "provider",
-        "responses",
-        "store",
-        "engine",
-        "settlement",
-        "pgconnect",
-        "mapping",
-        "config",
-        "discover",
-        "unstuck",
-    ];
-    let mut broken = only_in(source, &rooms, &verbs, rule);
+    let mut broken = report(source, &verbs, rule);
+    // This is ratatui's method for combining two styles.
+    broken.retain(|one| one.found != "style.patch(");
     let post = broken.iter().position(|one| one.found.starts_with(".post"));
     if let Some(post) = post.filter(|_| source.path == FIXED_REQUESTS) {
         broken.remove(post);
@@ -141,14 +91,6 @@ fn report(source: &Source, what: &Regex, rule: &str) -> Vec<Broken> {
         .into_iter()
         .map(|(line, found)| Broken::new(&source.path, line, rule, &found))
         .collect()
-}
-
-fn only_in(source: &Source, rooms: &[&str], what: &Regex, rule: &str) -> Vec<Broken> {
-    if rooms.contains(&source.room()) {
-        report(source, what, rule)
-    } else {
-        Vec::new()
-    }
 }
 
 /// A pattern, built once: every file is asked for the same ones.

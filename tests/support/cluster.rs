@@ -5,10 +5,14 @@
 //! is why the README's test command is plain `cargo test`.
 //! The static is never dropped; the cluster's supervising child takes the server away when we exit.
 
+use std::ops::{Deref, DerefMut};
+
 use demo::cluster::{Cluster, ClusterOptions, LabDatabase, StatementLog, SynchronousCommit};
 use sqlx::postgres::PgConnectOptions;
 use sqlx::{ConnectOptions, Connection};
 use tokio::sync::OnceCell;
+
+use super::proof::LogGuard;
 
 static SHARED: OnceCell<Cluster> = OnceCell::const_new();
 
@@ -39,13 +43,34 @@ pub fn options() -> ClusterOptions {
     }
 }
 
+/// A database whose server's statement log is checked when it is dropped, so that no test can forget the check.
+pub struct WatchedDatabase {
+    database: LabDatabase,
+    _log: LogGuard,
+}
+
+impl Deref for WatchedDatabase {
+    type Target = LabDatabase;
+
+    fn deref(&self) -> &LabDatabase {
+        &self.database
+    }
+}
+
+impl DerefMut for WatchedDatabase {
+    fn deref_mut(&mut self) -> &mut LabDatabase {
+        &mut self.database
+    }
+}
+
 /// An empty database of this test's own, removed when dropped.
-pub async fn fresh_database(test: &str) -> LabDatabase {
-    shared()
-        .await
-        .create_database(test)
-        .await
-        .expect("a database of our own")
+pub async fn fresh_database(test: &str) -> WatchedDatabase {
+    let cluster = shared().await;
+    let database = cluster.create_database(test).await;
+    WatchedDatabase {
+        database: database.expect("a database of our own"),
+        _log: LogGuard::over(cluster),
+    }
 }
 
 /// A database with what `prepare` puts into it. On the shared server it is prepared once and copied from then on.

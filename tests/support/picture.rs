@@ -1,5 +1,10 @@
 //! A picture of the model as text, with its styles as runs of theme roles.
 
+#![expect(
+    clippy::disallowed_types,
+    reason = "the drawn colours are compared with the theme"
+)]
+
 use std::fmt::Write as _;
 
 use console::ui::{Role, Theme};

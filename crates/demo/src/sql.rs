@@ -7,6 +7,10 @@
 use sqlx::{AssertSqlSafe, Executor, PgConnection};
 
 /// Runs a script of ours (schema, installation) or a statement built with [`ident`] and [`literal`].
+#[expect(
+    clippy::disallowed_methods,
+    reason = "the demo runs its own scripts on its own databases"
+)]
 pub async fn run(connection: &mut PgConnection, script: &str) -> Result<(), sqlx::Error> {
     connection
         .execute(sqlx::raw_sql(AssertSqlSafe(script.to_owned())))

@@ -85,7 +85,11 @@ pub struct Decision {
 }
 
 impl Decision {
+    /// The rows of the recovery table.
+    pub const ROWS: std::ops::RangeInclusive<u8> = 1..=18;
+
     fn new(row: u8, step: Step) -> Self {
+        debug_assert!(Self::ROWS.contains(&row), "row {row} is not in the table");
         Self { row, step }
     }
 

@@ -54,6 +54,7 @@ fn batched(batch: &batch::Batch) -> SqlStr {
 }
 
 /// Only the three functions above call this, and each takes text that passed the gate.
+#[expect(clippy::disallowed_methods, reason = "the text has passed the gate")]
 fn trusted(text: Arc<str>) -> SqlStr {
     AssertSqlSafe(text).into_sql_str()
 }

@@ -53,13 +53,17 @@ const METRICS: [(&str, &str); 11] = [
     ),
 ];
 
-/// Formats the metrics. With several databases, each sample has the label `environment`.
-pub(super) fn prometheus(all: &[Verdict]) -> String {
-    let metrics = METRICS
+/// Returns the name of every metric without `unstuck_`, and its help text.
+pub fn declared_metrics() -> impl Iterator<Item = (&'static str, &'static str)> {
+    METRICS
         .into_iter()
         .chain(responses::METRICS)
-        .chain(live::METRICS);
-    let mut texts: Vec<_> = metrics
+        .chain(live::METRICS)
+}
+
+/// Formats the metrics. With several databases, each sample has the label `environment`.
+pub(super) fn prometheus(all: &[Verdict]) -> String {
+    let mut texts: Vec<_> = declared_metrics()
         .map(|(name, help)| {
             (
                 name,

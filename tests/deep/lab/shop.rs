@@ -2,19 +2,18 @@
 
 use std::time::Duration;
 
-use demo::cluster::LabDatabase;
 use demo::provider::{LabProvider, ProviderControl};
 use demo::service::{Recoverer, Service, ServiceOptions, StallPoint};
 use serde_json::{Value, json};
 use sqlx::{ConnectOptions, Row};
 
-use crate::support::cluster::fresh_database;
+use crate::support::cluster::{WatchedDatabase, fresh_database};
 
 /// The service, its provider and its database; short leases, so that they expire while a test waits.
 pub struct Shop {
     pub service: Service,
     pub provider: LabProvider,
-    pub database: LabDatabase,
+    pub database: WatchedDatabase,
     pub client: reqwest::Client,
 }
 

@@ -3,7 +3,6 @@
 use std::time::Duration;
 
 use demo::carrier::Carrier;
-use demo::cluster::LabDatabase;
 use demo::provider::{LabProvider, ProviderControl, ProviderFeatures};
 use demo::service::{
     Job, JobReport, Recoverer, Service, ServiceBehaviour, ServiceOptions, StallPoint, Stalls,
@@ -14,7 +13,7 @@ use serde_json::{Value, json};
 use sqlx::AssertSqlSafe;
 use sqlx::postgres::{PgPool, PgPoolOptions};
 
-use crate::support::cluster::fresh_database;
+use crate::support::cluster::{WatchedDatabase, fresh_database};
 
 /// However busy the machine is, nothing here takes this long.
 pub const LIMIT: Duration = Duration::from_mins(2);
@@ -26,7 +25,7 @@ pub struct Town {
     pub pool: PgPool,
     pub client: reqwest::Client,
     pub stalls: Stalls,
-    _database: LabDatabase,
+    _database: WatchedDatabase,
 }
 
 /// What a client was told.

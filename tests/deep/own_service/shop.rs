@@ -13,7 +13,7 @@ use super::operator::{Operator, Report};
 use super::schema::Schema;
 use super::service::{Fate, Purchase, Response, Service, Stop, StoppedWorker};
 use crate::support::barrier::Stopped;
-use crate::support::cluster::fresh_database;
+use crate::support::cluster::{WatchedDatabase, fresh_database};
 use crate::support::command::Place;
 use crate::support::generic_provider::Provider;
 use crate::support::{PATIENCE, now};
@@ -35,7 +35,7 @@ pub struct Shop {
     pub provider: Provider,
     pub service: Service,
     admin: PgConnection,
-    database: LabDatabase,
+    database: WatchedDatabase,
     configuration: String,
     /// The ending of the installed roles' names, which they have in a second database of a server.
     role_suffix: String,

@@ -4,6 +4,8 @@
 //! its file and a line in [`FILES`]. A colour is a fixed index of the 256-colour palette, or the
 //! name of one of the terminal's own sixteen.
 
+#![expect(clippy::disallowed_types, reason = "colours are named here")]
+
 use std::collections::BTreeMap;
 
 use ratatui::style::{Color, Modifier, Style};

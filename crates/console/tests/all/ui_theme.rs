@@ -1,5 +1,8 @@
 //! Tests of loading and validating themes.
 
+#![expect(clippy::disallowed_methods, reason = "a test lists the theme files")]
+#![expect(clippy::disallowed_types, reason = "these tests check the colours")]
+
 use console::ui::theme::*;
 use ratatui::style::Color;
 

@@ -1,5 +1,7 @@
 //! Every case of `tests/fixtures/triage` comes out as its `[expect]` says.
 
+#![expect(clippy::disallowed_methods, reason = "the cases are files")]
+
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 

@@ -127,6 +127,7 @@ fn judge_in_parallel(count: u64, record: impl FnMut(u64, Judged, Vec<String>) + 
 }
 
 #[test]
+#[expect(clippy::disallowed_methods, reason = "a variable can select one seed")]
 fn no_answer_is_harmful_and_what_can_be_known_is_known() {
     if let Ok(seed) = std::env::var(SEED) {
         let judged = Judged::new(seed.parse().expect("a seed is a number"), None);
