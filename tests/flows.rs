@@ -520,7 +520,7 @@ fn an_answer_for_another_run_is_ignored() {
         panic!("the guard is open")
     };
     assert!(
-        guard.plans().len() == 1,
+        guard.open_plan().is_some(),
         "the plan of the newer run is still there"
     );
 }
@@ -546,7 +546,7 @@ fn a_key_without_letters_is_confirmed_by_the_plan_hash() {
     let Some(Dialog::Plan(guard)) = &console.model.dialog else {
         panic!("the guard is open")
     };
-    let plan = guard.plans().first().expect("a plan");
+    let plan = guard.open_plan().expect("a plan");
     assert!(plan.phrase().shown().contains(&plan.hash().short()));
 }
 

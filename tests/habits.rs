@@ -10,7 +10,7 @@ use console::{Acting, Model, Msg, Setup, World};
 use monitor::snapshot::Snapshot;
 use payments::answer::Answer;
 use payments::evidence::{Evidence, LookupOutcome, Mode};
-use payments::ids::{RecordId, Version};
+use payments::ids::RecordId;
 use payments::record::RecoveryPoint;
 use payments::time::{Now, Seconds};
 use ratatui::layout::Rect;
@@ -335,7 +335,7 @@ fn a_charge_of_the_other_mode_is_refused_at_the_plan() {
 }
 
 #[test]
-fn more_than_25_are_looked_up_after_one_question_and_one_that_changes_stops_no_other() {
+fn more_than_25_are_looked_up_after_one_question_and_one_that_fails_stops_no_other() {
     let all: Vec<_> = (0..30)
         .map(|nth| {
             record(
@@ -359,17 +359,10 @@ fn more_than_25_are_looked_up_after_one_question_and_one_that_changes_stops_no_o
     console
         .keys("2L")
         .shows("30 records")
-        .shows("Enter looks up all these records, in about 15s");
+        .shows("Enter looks up all these records");
     assert_eq!(console.lookups, 0);
-    console
-        .records
-        .get_mut(&all[3].id)
-        .unwrap()
-        .detail
-        .record
-        .version = Version::new("e".repeat(64));
-    console.keys("<Enter>").run_for(32);
-    assert_eq!(console.shows("29 of 30").shows("NOT SENT").lookups, 29);
+    console.records.remove(&all[3].id);
+    assert_eq!(console.keys("<Enter>").shows("29 of 30").lookups, 1);
 }
 
 #[test]

@@ -6,7 +6,7 @@ mod ownership;
 
 use std::sync::Arc;
 
-use engine::ask_provider::ask_about;
+use engine::ask_provider::ask_provider;
 use payments::evidence::{Absence, Evidence, LookupOutcome};
 use payments::ids::{Operator, RecordId};
 use payments::query::Query;
@@ -112,7 +112,9 @@ impl Shop {
         let id = RecordId::new("payment", number.to_string());
         let facts = self.store.record_facts(&id).await.unwrap().unwrap();
         let query = Query::about(&facts.detail, Operator::new("kim"));
-        ask_about(&self.store, &self.provider(), &query).await
+        ask_provider(&self.store, &self.provider(), &[query])
+            .await
+            .remove(0)
     }
 
     /// A machine with the real binary. `more` goes into `[providers.stripe]`.

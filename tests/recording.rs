@@ -2,8 +2,8 @@
 
 use chrono::TimeDelta;
 use console::place::{Place, ScreenId};
-use console::texts::CANARY_DONE;
 use console::{Acting, Msg};
+use guard::saved_plan::Status;
 use monitor::snapshot::Snapshot;
 use payments::answer::Answer;
 use payments::ids::RecordId;
@@ -96,8 +96,7 @@ fn a_film_shows_at_every_moment_what_was_shown() {
 fn a_run_over_several_records_is_filmed_without_what_was_typed() {
     let mut console = filmed(incident());
     console.each = Some(crate::bulk::captured);
-    console.keys("2 j j al<Enter>").write("3").keys("<Enter>");
-    console.run_for(3);
+    console.keys("2 j j al<Enter>");
     console
         .keys("<Esc>ar<Enter>")
         .write("Anna Meier called")
@@ -109,22 +108,15 @@ fn a_run_over_several_records_is_filmed_without_what_was_typed() {
         .keys("<C-u>")
         .write(crate::bulk::PHRASE)
         .keys("<Enter>");
-    console.wait(1);
-    assert_eq!(
-        (console.lookups, console.acts),
-        (3, 1),
-        "three look-ups and the canary"
-    );
+    crate::bulk::end_run(&mut console, [Status::Done; 3]);
+    assert_eq!((console.lookups, console.acts), (1, 1));
     let film = film(console);
     let text = film.text();
     for word in ["Anna", "Meier", "hunter"] {
         assert!(!text.contains(word), "{word}");
     }
     let last = words(&film.pictures.last().expect("a picture").1);
-    assert!(
-        last.contains(CANARY_DONE) && last.contains("DONE"),
-        "{last}"
-    );
+    assert!(last.contains("ok DONE"), "{last}");
 }
 
 #[test]

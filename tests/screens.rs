@@ -7,6 +7,7 @@ use console::world::team::{Seat, Team};
 use console::{Acting, Msg};
 use guard::approval::ApprovalState;
 use guard::log::Outcome;
+use guard::saved_plan::Status;
 use monitor::snapshot::{DataWarning, Signal, Snapshot};
 use payments::answer::Answer;
 use payments::evidence::{Absence, LookupOutcome};
@@ -462,8 +463,9 @@ const SCENES: &[Scene] = &[
         console
     }),
     ("marked: look-ups, plan", |look| at(look, "2 j al")),
+    ("marked: look-ups, result", bulk::looked_up),
     ("marked: resume, plan", bulk::planned),
-    ("marked: resume, none can be", |look| at(look, "2 j ar")),
+    ("marked: resume, none can be", bulk::nothing_to_plan),
     ("marked: resume, reason", |look| {
         let mut console = bulk::planned(look);
         console
@@ -479,27 +481,23 @@ const SCENES: &[Scene] = &[
         console.write("prod 3 EUR");
         console
     }),
-    ("marked: canary done", bulk::canary_done),
+    ("marked: running", bulk::running),
     ("marked: sent, asked to leave", |look| {
-        let mut console = bulk::at_the_phrase(look);
-        console.write(bulk::PHRASE);
-        console.key(console::keys::key::Key::Enter.into());
-        console.settle_reads();
+        let mut console = bulk::running(look);
         console.keys("<Esc><Esc>");
         console
     }),
     ("marked: stopped", |look| {
-        let mut console = bulk::canary_done(look);
-        console.verdict = Some(Outcome::Unknown {
-            why: "the connection was lost after sending".into(),
-            intent: Some(LogId(9916)),
-        });
-        console.run_for(4);
+        let mut console = bulk::running(look);
+        bulk::end_run(
+            &mut console,
+            [Status::Done, Status::NotKnown, Status::NotAttempted],
+        );
         console
     }),
     ("marked: done", |look| {
-        let mut console = bulk::canary_done(look);
-        console.run_for(6);
+        let mut console = bulk::running(look);
+        bulk::end_run(&mut console, [Status::Done; 3]);
         console
     }),
     ("no delete", |look| at(look, "2<Del>")),

@@ -331,10 +331,9 @@ fn a_look_up_from_the_page_asks_about_every_record_of_the_case_and_answers_anew(
         shows(&console, "ord-88213-7Q4K91");
         shows(&console, "ord-88219-2MZ017");
         console.keys("<Enter>");
-        console.run_for(3);
         assert_eq!(
             (console.lookups, console.acts),
-            (2, 0),
+            (1, 0),
             "{:?}",
             console.effects
         );

@@ -6,15 +6,21 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use tokio::sync::mpsc;
 
 use console::effect::{GroupTask, Run};
-use console::msg::{GroupMsg, GuardMsg, Msg};
+use console::msg::{GroupMsg, GuardMsg, LookUpReport, Msg};
 use engine::clock;
 use engine::executor::EvidenceStorage;
 use engine::group::{Applying, Approving, Planning};
-use engine::session::Session;
-use engine::worker::Worker;
-use guard::saved_plan::{Confirmed, PlanId, Progress, Review, Ruling, SavedPlan, StepReport};
+use engine::session::{Session, is_unanswered};
+use engine::worker::{Worker, as_action};
+use guard::saved_plan::{Confirmed, PlanId, Progress, Review, Ruling, SavedPlan};
 use monitor::store_error::StoreError;
 use payments::ids::RecordId;
+
+/// The number of payments that are planned between two updates of the progress bar.
+const PLANNED_AT_ONCE: usize = 100;
+
+/// The same for a look-up without a plan, which stops when a whole batch gets no response.
+const LOOKED_UP_AT_ONCE: usize = 25;
 
 /// Asks a running task to end after its current batch.
 #[derive(Debug, Clone, Default)]
@@ -41,7 +47,9 @@ impl GroupRun {
     /// Runs a task and returns its last message, even if the task panics.
     pub async fn carry_out(self, worker: Worker, task: GroupTask) -> Msg {
         let run = self.run;
-        let work = tokio::spawn(async move { Box::pin(self.work(&worker, task)).await });
+        let work = tokio::spawn(as_action(async move {
+            Box::pin(self.work(&worker, task)).await
+        }));
         let last = match work.await {
             Ok(Ok(last)) => last,
             Ok(Err(error)) => GroupMsg::Failed(format!("The database could not be read: {error}.")),
@@ -53,6 +61,7 @@ impl GroupRun {
     async fn work(&self, worker: &Worker, task: GroupTask) -> Result<GroupMsg, StoreError> {
         let session = worker.session().await?;
         match task {
+            GroupTask::LookUp(ids) => Ok(self.look_up(&session, &ids).await),
             GroupTask::Plan(ids) => Ok(self.plan(&session, &ids).await),
             GroupTask::Review(plan) => review(&session, &plan).await,
             GroupTask::Apply(plan) => self.apply(&session, &plan).await,
@@ -61,19 +70,47 @@ impl GroupRun {
         }
     }
 
-    async fn plan(&self, session: &Session, ids: &[RecordId]) -> GroupMsg {
-        let mut planning = Planning::new(session, ids, self.storage).in_small_batches();
+    /// Makes the look-ups of a plan, and reports their results instead of the plan.
+    async fn look_up(&self, session: &Session, ids: &[RecordId]) -> GroupMsg {
+        let mut planning =
+            Planning::new(session, ids, self.storage).in_batches_of(LOOKED_UP_AT_ONCE);
         let mut progress = Progress::start(ids.len());
         while !self.stop.is_raised() {
             let elapsed = clock::stopwatch();
-            let Some(count) = Box::pin(planning.next_batch()).await else {
+            let Some(batch) = Box::pin(planning.next_batch()).await else {
+                break;
+            };
+            progress.advance(batch.len(), elapsed());
+            let is_provider_down = batch.iter().all(|(_, answer)| is_unanswered(answer));
+            let reports = batch
+                .into_iter()
+                .map(|(id, answer)| LookUpReport {
+                    id,
+                    result: answer.map_err(|why| why.to_string()),
+                })
+                .collect();
+            self.report(GroupMsg::LookedUp(progress, reports)).await;
+            if is_provider_down {
+                let why = "The provider did not answer. Look up again when it has recovered.";
+                return GroupMsg::Failed(why.to_owned());
+            }
+        }
+        GroupMsg::Ended
+    }
+
+    async fn plan(&self, session: &Session, ids: &[RecordId]) -> GroupMsg {
+        let mut planning = Planning::new(session, ids, self.storage).in_batches_of(PLANNED_AT_ONCE);
+        let mut progress = Progress::start(ids.len());
+        while !self.stop.is_raised() {
+            let elapsed = clock::stopwatch();
+            let Some(batch) = Box::pin(planning.next_batch()).await else {
                 let (proposals, gaps) = planning.finish();
                 let plan =
                     SavedPlan::new(session.origin(), &proposals, &session.context, clock::now());
                 return GroupMsg::Planned(Box::new(plan), gaps);
             };
-            progress.advance(count, elapsed());
-            self.report(progress, Vec::new()).await;
+            progress.advance(batch.len(), elapsed());
+            self.report(GroupMsg::Batch(progress, Vec::new())).await;
         }
         GroupMsg::Ended
     }
@@ -90,7 +127,7 @@ impl GroupRun {
                 return Ok(GroupMsg::Ended);
             };
             progress.advance(results.len(), elapsed());
-            self.report(progress, results).await;
+            self.report(GroupMsg::Batch(progress, results)).await;
         }
     }
 
@@ -103,16 +140,13 @@ impl GroupRun {
                 break;
             };
             progress.advance(results.len(), elapsed());
-            self.report(progress, results).await;
+            self.report(GroupMsg::Batch(progress, results)).await;
         }
         GroupMsg::Ended
     }
 
-    async fn report(&self, progress: Progress, results: Vec<StepReport>) {
-        let msg = Msg::Guard(
-            self.run,
-            GuardMsg::Group(GroupMsg::Batch(progress, results)),
-        );
+    async fn report(&self, msg: GroupMsg) {
+        let msg = Msg::Guard(self.run, GuardMsg::Group(msg));
         if self.msgs.send(msg).await.is_err() {
             // The console has ended, so nobody could stop the run.
             self.stop.raise();

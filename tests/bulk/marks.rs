@@ -2,12 +2,13 @@
 
 use console::Acting;
 use console::dialog::Dialog;
+use console::dialog::steps::Phase;
 use monitor::snapshot::Snapshot;
 use payments::answer::Answer;
 use payments::ids::Version;
 use payments::record::RecoveryPoint;
 
-use super::{flow, nth, shows, three_marked};
+use super::{nth, phase, shows, three_marked};
 use crate::support::console::Console;
 use crate::support::scenario::{hostile, incident, noon, record, record_facts};
 
@@ -146,8 +147,8 @@ fn with_marks_the_menu_is_theirs_and_a_record_page_still_acts_on_one() {
     shows(&console, "For other actions, close this menu");
     console.keys("<Enter>o");
     assert_eq!(
-        (flow(&console).progress(), console.lookups),
-        (None, 0),
+        (phase(&console), console.lookups),
+        (&Phase::Plan, 0),
         "Enter leads to a plan and confirms nothing"
     );
     console.keys("<Esc><Enter>a");

@@ -150,16 +150,16 @@ const GROUPS: &[(&str, &[Limit])] = &[
         "Actions",
         &[
             (
-                "Duration of one action on marked records.",
-                Time,
-                "crates/guard/src/plan/bulk/run.rs",
-                "RUN_LIFE",
+                "Payments in one look-up with `L`.",
+                Count,
+                "crates/console/src/dialog/look_up.rs",
+                "MOST_LOOK_UPS",
             ),
             (
-                "Failed look-ups that stop such an action.",
+                "Payments in a plan that gives each a separate final check.",
                 Count,
-                "crates/guard/src/plan/bulk/run.rs",
-                "ERRORS",
+                "crates/engine/src/group/applying.rs",
+                "SMALL_PLAN",
             ),
             (
                 "Payments in one plan.",

@@ -4,15 +4,16 @@ use std::collections::BTreeMap;
 use std::sync::OnceLock;
 
 use chrono::TimeDelta;
-use console::effect::Effect;
+use console::effect::{Effect, GroupTask, Run};
 use console::keys::key::{Chord, Key};
-use console::msg::{Acted, GuardMsg, Polled};
+use console::msg::{Acted, GroupMsg, GuardMsg, LookUpReport, Polled};
 use console::place::ScreenId;
 use console::tab::Screen;
 use console::{Acting, Model, Msg, update};
 use guard::approval::ApprovalRequest;
 use guard::log::Outcome;
 use guard::record_facts::RecordFacts;
+use guard::saved_plan::{Origin, Progress, Proposal, SavedPlan, restrict_to_batch};
 use monitor::snapshot::{Signal, Snapshot};
 use monitor::store_error::StoreError;
 use monitor::trend::History;
@@ -23,7 +24,6 @@ use payments::ids::{
 };
 use payments::payment::PaymentStatus;
 use payments::record::{Lease, Record, RecordStatus, RecoveryPoint};
-use payments::rule::RuleState;
 use payments::time::{Now, Seconds};
 
 use super::desk::Desk;
@@ -54,7 +54,7 @@ pub struct Console {
     pub copied: Vec<String>,
     /// How many effects could change something, look-ups aside.
     pub acts: usize,
-    /// How many look-ups were sent.
+    /// How many look-ups were started. That of a group counts once.
     pub lookups: usize,
     /// What a film of it shows, when it is filmed.
     pub filmed: Option<Filmed>,
@@ -283,33 +283,6 @@ impl Console {
         }
     }
 
-    /// A poll that has just read every rule.
-    pub fn read_rules(&mut self) {
-        let mut world = self.world.clone().expect("a picture");
-        world.db_now = self.now.0;
-        for report in &mut world.rules {
-            match &mut report.state {
-                RuleState::Holds { checked_at, .. } | RuleState::Violated { checked_at, .. } => {
-                    *checked_at = self.now.0;
-                }
-                RuleState::NotKnown { .. } | RuleState::Off { .. } => {}
-            }
-        }
-        self.poll(world);
-        self.settle();
-    }
-
-    /// Seconds pass one by one, with a poll every two and everything answered.
-    pub fn run_for(&mut self, seconds: u64) {
-        for second in 0..seconds {
-            if second % 2 == 1 {
-                self.read_rules();
-            }
-            self.wait(1);
-            self.settle();
-        }
-    }
-
     fn read(&self, id: &RecordId) -> Option<RecordFacts> {
         let mut dossier = self.records.get(id).cloned()?;
         dossier.at = self.now.0;
@@ -363,42 +336,7 @@ impl Console {
                 let action = armed.order().action;
                 let mut evidence = None;
                 if action == "lookup" {
-                    let stored = self.model.world.setup.acting == Acting::On;
-                    let newest = self.records[&id]
-                        .evidence
-                        .iter()
-                        .filter_map(|e| Some(e.id?.0))
-                        .max()
-                        .unwrap_or(0);
-                    let found = Evidence {
-                        id: stored.then_some(EvidenceId(newest.max(30) + 1)),
-                        operator: self.model.world.setup.context.operator.clone(),
-                        provider: ProviderName::new("acme-psp"),
-                        started_at: self.now.0,
-                        outcome: match self.each {
-                            Some(each) => {
-                                each(&self.records.get(&id).expect("a record").detail.record)
-                            }
-                            None => self.provider.clone(),
-                        },
-                        disputed: None,
-                        steps: vec![LookupStep {
-                            asked: "GET /charges?key=…".into(),
-                            answered: "200".into(),
-                            body_sha256: None,
-                            retry_after_s: None,
-                            request_id: Some("req_8Kq2".into()),
-                            calibration: None,
-                        }],
-                    };
-                    if stored {
-                        self.records
-                            .get_mut(&id)
-                            .expect("a record")
-                            .evidence
-                            .insert(0, found.clone());
-                    }
-                    evidence = Some(found);
+                    evidence = Some(self.look_up(&id));
                 } else if self.verdict.is_none() {
                     self.change(&id, action, armed.order().expect.provider_ref.clone());
                 }
@@ -448,6 +386,8 @@ impl Console {
                     GuardMsg::ReadBack(Ok(Some(Box::new(entry)))),
                 ));
             }
+            Effect::Group(run, GroupTask::LookUp(ids)) => self.look_up_group(run, ids),
+            Effect::Group(run, GroupTask::Plan(ids)) => self.plan_group(run, &ids),
             Effect::Copy(text) => {
                 self.copied.push(text);
                 self.send(Msg::Notice("Copied.".into()));
@@ -469,6 +409,83 @@ impl Console {
             | Effect::Report(..)
             | Effect::Acknowledge(_) => {}
         }
+    }
+
+    /// Returns the provider's response, and stores it unless the console is read-only.
+    fn look_up(&mut self, id: &RecordId) -> Evidence {
+        let stored = self.model.world.setup.acting == Acting::On;
+        let newest = self.records[id]
+            .evidence
+            .iter()
+            .filter_map(|e| Some(e.id?.0))
+            .max()
+            .unwrap_or(0);
+        let found = Evidence {
+            id: stored.then_some(EvidenceId(newest.max(30) + 1)),
+            operator: self.model.world.setup.context.operator.clone(),
+            provider: ProviderName::new("acme-psp"),
+            started_at: self.now.0,
+            outcome: match self.each {
+                Some(each) => each(&self.records.get(id).expect("a record").detail.record),
+                None => self.provider.clone(),
+            },
+            disputed: None,
+            steps: vec![LookupStep {
+                asked: "GET /charges?key=…".into(),
+                answered: "200".into(),
+                body_sha256: None,
+                retry_after_s: None,
+                request_id: Some("req_8Kq2".into()),
+                calibration: None,
+            }],
+        };
+        if stored {
+            self.records
+                .get_mut(id)
+                .expect("a record")
+                .evidence
+                .insert(0, found.clone());
+        }
+        found
+    }
+
+    fn look_up_group(&mut self, run: Run, ids: Vec<RecordId>) {
+        let progress = Progress {
+            done: ids.len(),
+            ..Progress::start(ids.len())
+        };
+        let mut reports = Vec::new();
+        for id in ids {
+            let evidence = self.records.contains_key(&id).then(|| self.look_up(&id));
+            let result = self
+                .read(&id)
+                .zip(evidence)
+                .ok_or_else(|| "There is no such record.".to_owned());
+            reports.push(LookUpReport { id, result });
+        }
+        for msg in [GroupMsg::LookedUp(progress, reports), GroupMsg::Ended] {
+            self.send(Msg::Guard(run, GuardMsg::Group(msg)));
+        }
+    }
+
+    fn plan_group(&mut self, run: Run, ids: &[RecordId]) {
+        let context = self.model.world.setup.context.clone();
+        let mut proposals = Vec::new();
+        for id in ids {
+            let evidence = self.records.contains_key(id).then(|| self.look_up(id));
+            if let Some((facts, evidence)) = self.read(id).zip(evidence) {
+                proposals.push(Proposal::new(facts, evidence, &context, self.now));
+            }
+        }
+        restrict_to_batch(&mut proposals);
+        let plan = SavedPlan::new(
+            Origin::new("payments", &context),
+            &proposals,
+            &context,
+            self.now,
+        );
+        let planned = GroupMsg::Planned(Box::new(plan), Vec::new());
+        self.send(Msg::Guard(run, GuardMsg::Group(planned)));
     }
 
     fn change(&mut self, id: &RecordId, action: &str, charge: Option<ProviderRef>) {
@@ -560,6 +577,7 @@ fn histories(snapshot: &Snapshot) -> BTreeMap<Signal, History> {
 /// A look-up asks the provider and changes nothing.
 fn is_look_up(effect: &Effect) -> bool {
     matches!(effect, Effect::Act(_, armed) if armed.order().action == "lookup")
+        || matches!(effect, Effect::Group(_, GroupTask::LookUp(_)))
 }
 
 fn named_key(name: &str) -> Option<Chord> {

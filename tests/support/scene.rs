@@ -12,8 +12,8 @@ use ::demo::provider::{Answer, ChargeScript, LabProvider, ProviderControl};
 use ::demo::service::{PROVIDER, Recoverer, Service, ServiceBehaviour, ServiceOptions};
 use ::demo::sql;
 use ::provider::{HttpProvider, Limits};
-use console::effect::{Effect, Run};
-use console::msg::{Acted, GuardMsg, Msg};
+use console::effect::{Effect, GroupTask, Run};
+use console::msg::{Acted, GroupMsg, GuardMsg, Msg};
 use engine::clock;
 use guard::action::Request;
 use guard::approval::ApprovalAction;
@@ -607,6 +607,24 @@ impl Console {
     pub async fn answer(&mut self, effect: Effect) -> Msg {
         self.hands.start(effect, EvidenceStorage::Database);
         self.answers.recv().await.expect("the hands live")
+    }
+
+    /// Runs a task for a group of payments, and returns all of its messages.
+    pub async fn run_group(&mut self, task: GroupTask) -> Vec<GroupMsg> {
+        self.hands
+            .start(Effect::Group(Run(1), task), EvidenceStorage::Database);
+        let mut all = Vec::new();
+        while matches!(
+            all.last(),
+            None | Some(GroupMsg::Batch(..) | GroupMsg::LookedUp(..))
+        ) {
+            if let Msg::Guard(_, GuardMsg::Group(msg)) =
+                self.answers.recv().await.expect("a message")
+            {
+                all.push(msg);
+            }
+        }
+        all
     }
 
     async fn send(&mut self, effect: Effect) -> Box<Acted> {

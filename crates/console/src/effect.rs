@@ -54,6 +54,8 @@ pub enum TicketWish {
 /// Work on a group of payments. The responses are `GuardMsg::Group`.
 #[derive(Debug)]
 pub enum GroupTask {
+    /// Look up these records as for a plan, but make none.
+    LookUp(Vec<RecordId>),
     /// Look up these records and make one plan for them.
     Plan(Vec<RecordId>),
     /// Read the approval requests of a plan.
@@ -112,14 +114,17 @@ pub enum Effect {
 
 impl Effect {
     /// Whether the effect can change anything outside the console, apart from logging a refusal
-    /// or storing the look-ups of a group's plan.
+    /// or storing the look-ups of a group.
     pub fn changes_something(&self) -> bool {
         match self {
             Self::Act(..)
             | Self::ApprovalAction(..)
             | Self::Acknowledge(_)
             | Self::Group(_, GroupTask::Apply(_) | GroupTask::Decide(_)) => true,
-            Self::Group(_, GroupTask::Plan(_) | GroupTask::Review(_) | GroupTask::Stop)
+            Self::Group(
+                _,
+                GroupTask::LookUp(_) | GroupTask::Plan(_) | GroupTask::Review(_) | GroupTask::Stop,
+            )
             | Self::Report(..)
             | Self::Quit
             | Self::Redraw

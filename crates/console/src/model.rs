@@ -1,7 +1,7 @@
 //! The whole state of the console. `update` changes it and `view` draws it.
 
 use crate::dialog::Dialog;
-use crate::dialog::plan::{PlanDialog, Subject};
+use crate::dialog::plan::PlanDialog;
 use crate::drill::Drill;
 use crate::effect::Run;
 use crate::keys::field::Field;
@@ -175,19 +175,12 @@ impl Model {
     }
 
     /// Returns the time of the next redraw: the next whole second, the end of a notice, or the
-    /// start of the next record.
+    /// opening of a pending tab.
     pub fn next_wake(&self, now: Now) -> Instant {
         let second = chrono::DateTime::from_timestamp(now.0.timestamp().saturating_add(1), 0)
             .unwrap_or(now.0);
-        let turn = self.plan().and_then(|plan| {
-            if let Subject::Many(many) = &plan.subject {
-                many.turn
-            } else {
-                None
-            }
-        });
         let notice = self.notice.as_ref().map(Notice::until);
-        [turn, notice, self.pending_tab.map(|tab| tab.opens_at)]
+        [notice, self.pending_tab.map(|tab| tab.opens_at)]
             .into_iter()
             .flatten()
             .filter(|at| *at > now.0)

@@ -77,6 +77,8 @@ pub enum GuardMsg {
 pub enum GroupMsg {
     /// A batch has ended. Planning has no results for its batches.
     Batch(Progress, Vec<StepReport>),
+    /// A batch of look-ups without a plan has ended.
+    LookedUp(Progress, Vec<LookUpReport>),
     /// The plan, and a sentence for each payment that could not be read or looked up.
     Planned(Box<SavedPlan>, Vec<String>),
     Requests(Review),
@@ -108,4 +110,13 @@ pub struct Acted {
     pub evidence: Option<Evidence>,
     /// The record, reread after the action.
     pub after: Result<Option<RecordFacts>, StoreError>,
+}
+
+/// The result of looking up one payment of a group.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct LookUpReport {
+    pub id: RecordId,
+    /// The record and the provider's response, or the reason why the look-up failed. A response
+    /// without an id was not stored.
+    pub result: Result<(RecordFacts, Evidence), String>,
 }

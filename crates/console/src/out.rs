@@ -5,9 +5,8 @@ use crate::effect::Effect;
 use crate::notice::Notice;
 use crate::place::{Focus, Place, ScreenId};
 use guard::action::Request;
-use guard::plan::BulkRequest;
 use guard::saved_plan::PlanId;
-use payments::ids::{ApprovalId, RecordId, Target};
+use payments::ids::{ApprovalId, RecordId};
 use payments::time::Now;
 
 #[derive(Debug, Default)]
@@ -24,7 +23,7 @@ pub struct Out {
 pub enum MarkChange {
     /// Marks or unmarks a record.
     Toggle(RecordId),
-    Remove(RecordId),
+    Remove(Vec<RecordId>),
     Clear,
 }
 
@@ -45,7 +44,8 @@ pub enum Open {
     Before(RecordId),
     Menu(RecordId),
     Plan(Request, RecordId, Start),
-    PlanMany(BulkRequest, Vec<Target>, Start),
+    /// The look-up of several records.
+    LookUp(Vec<RecordId>, Start),
     /// One plan that finishes all of these records that can be finished.
     Group(Vec<RecordId>),
     /// The approval requests of a plan for many payments.
@@ -100,13 +100,13 @@ impl Out {
     }
 
     /// Asks the provider about these records, in this order.
-    pub fn look_up(records: Vec<Target>) -> Self {
+    pub fn look_up(records: Vec<RecordId>) -> Self {
         let start = if records.len() <= AT_ONCE {
             Start::AtOnce
         } else {
             Start::Confirmed
         };
-        Open::PlanMany(BulkRequest::LookUp, records, start).into()
+        Open::LookUp(records, start).into()
     }
 
     pub fn and(mut self, effects: impl IntoIterator<Item = Effect>) -> Self {

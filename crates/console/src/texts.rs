@@ -22,7 +22,5 @@ pub const DATABASE_LOST: &str = "DATABASE LOST";
 
 pub const NEEDS_APPROVAL: &str = "This plan needs approval.";
 
-pub const CANARY_DONE: &str = "The canary is done.";
-
 pub const STILL_WRITING: &str =
     "A refund sheet or report is still being prepared. Quit again to leave without it.";

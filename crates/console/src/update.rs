@@ -6,7 +6,7 @@ use crate::dialog::steps::Wish;
 use crate::dialog::{Dialog, reader};
 use crate::effect::{Effect, GroupTask, Run, TicketWish};
 use crate::model::{Leave, Model};
-use crate::msg::{GuardMsg, Msg, Read, TicketMsg};
+use crate::msg::{GroupMsg, GuardMsg, Msg, Read, TicketMsg};
 use crate::out::Out;
 use crate::place::{Place, ScreenId};
 use crate::texts::STILL_WRITING;
@@ -67,7 +67,7 @@ fn take(model: &mut Model, msg: Msg, now: Now) -> Out {
         Msg::Wake if model.pending_tab.is_some_and(|tab| tab.is_due(now)) => {
             return pending_tab::open(model);
         }
-        Msg::Wake => return model.in_plan(|plan, world| plan.on_wake(world, now)),
+        Msg::Wake => model.in_plan(|plan, world| plan.expire(world, now)),
         Msg::Connected(facts) => {
             model.world.setup.context.role.clone_from(&facts.role);
             let said = model.world.facts.take().and_then(|before| before.read_only);
@@ -185,6 +185,11 @@ fn answer(model: &mut Model, run: Run, mut msg: GuardMsg, now: Now) -> Out {
         }
         _ => return Out::none(),
     };
+    if matches!(msg, GuardMsg::Group(GroupMsg::LookedUp(..))) {
+        model.world.keep_from(&mut msg);
+        let out = plan.on_answer(&model.world, msg, now);
+        return out.and(refresh_verdict(model));
+    }
     if plan.running_group().is_some() {
         plan.steps
             .form
@@ -224,8 +229,13 @@ fn answer(model: &mut Model, run: Run, mut msg: GuardMsg, now: Now) -> Out {
     let out = plan
         .on_answer(&model.world, msg, now)
         .and(leaves.then_some(Effect::Quit));
+    out.and(refresh_verdict(model))
+}
+
+/// Judges the open support case again, and returns the effect that rereads it.
+fn refresh_verdict(model: &mut Model) -> Option<Effect> {
     // Scroll to the top of the new answer.
     model.screens.answer.from = 0;
     model.screens.answer.judge_again(&model.world);
-    out.and(model.read_case())
+    model.read_case()
 }

@@ -6,7 +6,7 @@
 use std::collections::BTreeMap;
 
 use crate::keys::keymap::Command;
-use crate::msg::GuardMsg;
+use crate::msg::{GroupMsg, GuardMsg};
 use crate::place::TimeFormat;
 use crate::texts::READ_ONLY;
 use crate::ui::Look;
@@ -21,7 +21,7 @@ use monitor::snapshot::{Attention, Signal, Snapshot};
 use monitor::survey::{Split, Surveyed};
 use monitor::trend::History;
 use payments::evidence::Evidence;
-use payments::ids::{ApprovalId, RecordId, Target};
+use payments::ids::{ApprovalId, RecordId};
 use payments::policy::Context;
 use payments::record::Record;
 use payments::recovery::Step;
@@ -243,12 +243,12 @@ impl World {
             .map_or_else(Vec::new, |group| group.records.clone())
     }
 
-    /// Orders records for a bulk look-up: the least recently looked up first, then the oldest.
-    pub fn to_look_up<'r>(&self, records: impl Iterator<Item = &'r Record>) -> Vec<Target> {
+    /// Orders records for a look-up: the least recently looked up first, then the oldest.
+    pub fn to_look_up<'r>(&self, records: impl Iterator<Item = &'r Record>) -> Vec<RecordId> {
         let asked = |id: &RecordId| Some(self.records.get(id)?.evidence.first()?.started_at);
         let mut all: Vec<&Record> = records.collect();
         all.sort_by_key(|record| (asked(&record.id), record.created_at));
-        all.into_iter().map(Record::target).collect()
+        all.into_iter().map(|record| record.id.clone()).collect()
     }
 
     /// Returns the reason why a request cannot be started at all, with advice. The guard makes the
@@ -305,6 +305,14 @@ impl World {
                 .iter_mut()
                 .flatten()
                 .for_each(|facts| self.keep(facts)),
+            GuardMsg::Group(GroupMsg::LookedUp(_, reports)) => {
+                for (facts, evidence) in reports.iter_mut().flat_map(|report| &mut report.result) {
+                    if evidence.id.is_none() {
+                        self.keep_for_session(facts.detail.record.id.clone(), evidence.clone());
+                    }
+                    self.keep(facts);
+                }
+            }
             GuardMsg::ReadBack(_) | GuardMsg::Group(_) => {}
         }
     }

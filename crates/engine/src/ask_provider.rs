@@ -20,6 +20,9 @@ pub async fn ask_provider(
     provider: &HttpProvider,
     queries: &[Query],
 ) -> Vec<Evidence> {
+    if queries.is_empty() {
+        return Vec::new();
+    }
     let calibration = calibrate(store, provider).await.calibration;
     let links = provider.links();
     let sent = match store.as_sent(queries, &links).await {
@@ -50,13 +53,6 @@ pub async fn ask_provider(
         evidence.with_calibration(calibration.clone())
     };
     queries.iter().zip(answers).map(finish).collect()
-}
-
-/// Looks up one payment at the provider.
-pub async fn ask_about(store: &PgStore, provider: &HttpProvider, query: &Query) -> Evidence {
-    let mut all = ask_provider(store, provider, std::slice::from_ref(query)).await;
-    all.pop()
-        .unwrap_or_else(|| unreachable_evidence(provider, query, "no look-up was made".to_owned()))
 }
 
 /// Maps the order codes and references on the provider's charges to our own ids, and asks the
@@ -109,10 +105,6 @@ async fn attribute(
 fn not_asked(provider: &HttpProvider, query: &Query, error: &StoreError) -> Evidence {
     let why =
         format!("the look-up was not sent, because the payment's ids could not be read: {error}");
-    unreachable_evidence(provider, query, why)
-}
-
-fn unreachable_evidence(provider: &HttpProvider, query: &Query, why: String) -> Evidence {
     Evidence {
         id: None,
         operator: query.operator.clone(),

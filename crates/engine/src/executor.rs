@@ -1,20 +1,17 @@
 //! Carries out actions that have passed the safety checks of the `guard` crate. Before a payment is
 //! resumed, the provider is checked one last time.
 //!
-//! The console and `unstuck resume` both change records only through [`Executor::execute`].
-
-use std::sync::Arc;
+//! Every change of a record goes through [`Session::execute`]: that of the dialog for one payment,
+//! a plan's canary, and each of its batches.
 
 use super::finish_command::run_process;
-use super::look_up::{NotAsked, Source};
-use guard::action::Change;
+use super::look_up::{LookUpRequest, NotAsked, has_adapter, look_up};
+use super::session::Session;
 use guard::log::Outcome;
 use guard::plan::{Armed, PendingCommand};
 use guard::record_facts::RecordFacts;
 use payments::evidence::Evidence;
-use payments::policy::Context;
-use provider::HttpProvider;
-use store::postgres::PgStore;
+use payments::ids::RecordId;
 
 /// Selects where the result of a provider look-up is stored.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -29,42 +26,86 @@ pub enum EvidenceStorage {
 /// The outcome of an action, and the result of its provider look-up if it made one.
 pub type Executed = (Outcome, Option<Evidence>);
 
-/// Runs actions against one database and its providers, on behalf of one operator.
-#[derive(Clone, Copy)]
-pub struct Executor<'a> {
-    pub store: &'a PgStore,
-    pub providers: &'a [Arc<HttpProvider>],
-    pub context: &'a Context,
+/// Selects the look-up that is the last one before a resume.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(crate) enum FinalCheck {
+    /// The provider is asked once more. A refund or a late charge can arrive after the look-up that
+    /// the change was armed with.
+    Separate,
+    /// The look-up that was stored for this batch a moment ago serves as the final check.
+    StoredLookUp,
 }
 
-impl<'a> Executor<'a> {
-    /// Carries out a change that has passed all safety checks. `storage` is used only if the action
-    /// is a provider look-up.
-    pub async fn execute(self, armed: Armed, storage: EvidenceStorage) -> Executed {
-        let sent = if armed.change() == &Change::LookUp {
-            Box::pin(self.look_up(armed, storage)).await
-        } else if armed.change().claim().is_some() {
-            Box::pin(self.confirm_and_act(armed)).await
-        } else {
-            Ok((self.store.act(armed).await, None))
-        };
-        sent.unwrap_or_else(|why| (not_sent(&why.to_string()), None))
+impl Session {
+    /// Carries out changes that have passed all safety checks, and returns their results in the same
+    /// order.
+    pub(crate) async fn execute(&self, changes: Vec<Armed>, check: FinalCheck) -> Vec<Executed> {
+        let (to_check, mut to_send): (Vec<_>, Vec<_>) =
+            changes.into_iter().enumerate().partition(|(_, armed)| {
+                check == FinalCheck::Separate && armed.change().claim().is_some()
+            });
+        let ids: Vec<RecordId> = to_check.iter().map(|(_, armed)| armed.id()).collect();
+        let responses = Box::pin(self.final_check(&ids)).await;
+        let mut results = Vec::new();
+        let mut contradicted = Vec::new();
+        for ((position, armed), response) in to_check.into_iter().zip(responses) {
+            match response {
+                Ok(evidence) if armed.is_confirmed_by(&evidence) => to_send.push((position, armed)),
+                Ok(evidence) => contradicted.push((position, armed, evidence)),
+                Err(why) => results.push((position, (not_sent(&why.to_string()), None))),
+            }
+        }
+        // The confirmed changes go first, so that nothing delays them after their final check.
+        let (positions, to_send): (Vec<usize>, Vec<Armed>) = to_send.into_iter().unzip();
+        let outcomes = Box::pin(self.send(to_send)).await;
+        for (position, outcome) in positions.into_iter().zip(outcomes) {
+            results.push((position, (outcome, None)));
+        }
+        for (position, armed, evidence) in contradicted {
+            results.push((position, Box::pin(self.abandon(armed, evidence)).await));
+        }
+        results.sort_by_key(|(position, _)| *position);
+        results.into_iter().map(|(_, result)| result).collect()
     }
 
-    /// Asks the provider once more, and applies the change only if the response still supports it.
-    /// A refund or a late charge can arrive between the operator's look-up and the confirmation.
-    async fn confirm_and_act(self, armed: Armed) -> Result<Executed, NotAsked> {
-        let final_check = self.source(&armed).await?.answer().await;
-        if armed.is_confirmed_by(&final_check) {
-            let command = armed.pending_command();
-            let outcome = self.store.act(armed).await;
-            if let (Outcome::Done { .. }, Some(command)) = (&outcome, command) {
+    /// Reads these records and looks them up, without storing the results.
+    async fn final_check(&self, ids: &[RecordId]) -> Vec<Result<Evidence, NotAsked>> {
+        let mut records = match self.store.facts_of(ids).await {
+            Ok(records) => records,
+            Err(error) => return ids.iter().map(|_| Err(error.clone().into())).collect(),
+        };
+        let requests = records
+            .iter_mut()
+            .flatten()
+            .map(|facts| LookUpRequest::for_record(&self.store, facts, &self.context.operator))
+            .collect();
+        let mut responses = look_up(&self.store, &self.providers, requests)
+            .await
+            .into_iter();
+        let response = |record: Option<RecordFacts>| {
+            record
+                .and_then(|_| responses.next())
+                .unwrap_or(Err(NotAsked::NoRecord))
+        };
+        records.into_iter().map(response).collect()
+    }
+
+    /// Sends changes to the database, and runs the team's command for each decision that was stored.
+    async fn send(&self, changes: Vec<Armed>) -> Vec<Outcome> {
+        let commands: Vec<_> = changes.iter().map(Armed::pending_command).collect();
+        let outcomes = self.store.act_on_many(changes).await;
+        for (outcome, command) in outcomes.iter().zip(commands) {
+            if let (Outcome::Done { .. }, Some(command)) = (outcome, command) {
                 Box::pin(self.run_command(command)).await;
             }
-            return Ok((outcome, None));
         }
+        outcomes
+    }
+
+    /// Gives up a change, and stores the final check that did not confirm it.
+    async fn abandon(&self, armed: Armed, final_check: Evidence) -> Executed {
         // If the evidence cannot be stored, the caller keeps it in memory.
-        let look_up = armed.into_look_up(self.context);
+        let look_up = armed.into_look_up(&self.context);
         if let Ok(intent) = self.store.begin_lookup(&look_up).await {
             self.store.keep(look_up, intent, &final_check).await;
         }
@@ -72,12 +113,12 @@ impl<'a> Executor<'a> {
             "the final check with {} did not confirm your look-up.",
             final_check.provider
         );
-        Ok((not_sent(&why), Some(final_check)))
+        (not_sent(&why), Some(final_check))
     }
 
     /// Runs the command configured in `[finish]`, and writes its start and its result to the audit
     /// log. The caller reads the result from there.
-    async fn run_command(self, command: PendingCommand) {
+    async fn run_command(&self, command: PendingCommand) {
         if let Err(why) = self.store.start_command(&command).await {
             return tracing::warn!("the command in [finish] was not started: {why}");
         }
@@ -91,31 +132,46 @@ impl<'a> Executor<'a> {
         }
     }
 
-    async fn look_up(self, armed: Armed, storage: EvidenceStorage) -> Result<Executed, NotAsked> {
-        let source = self.source(&armed).await?;
-        match storage {
-            EvidenceStorage::Memory => {
-                let evidence = source.answer().await;
-                let outcome = Outcome::Done {
-                    log: None,
-                    detail: Some(evidence.outcome.word().to_owned()),
-                };
-                Ok((outcome, Some(evidence)))
-            }
-            EvidenceStorage::Database => {
-                let intent = self.store.begin_lookup(&armed).await;
-                let intent = intent.map_err(NotAsked::IntentNotLogged)?;
-                let evidence = source.answer().await;
-                let outcome = self.store.keep(armed, intent, &evidence).await;
-                Ok((outcome, Some(evidence)))
-            }
-        }
+    /// Carries out an armed look-up. If it is stored, the audit log gets an intent and an outcome.
+    pub(crate) async fn execute_look_up(&self, armed: Armed, storage: EvidenceStorage) -> Executed {
+        let executed = Box::pin(self.try_look_up(armed, storage)).await;
+        executed.unwrap_or_else(|why| (not_sent(&why.to_string()), None))
     }
 
-    async fn source(self, armed: &Armed) -> Result<Source<'a>, NotAsked> {
+    async fn try_look_up(
+        &self,
+        armed: Armed,
+        storage: EvidenceStorage,
+    ) -> Result<Executed, NotAsked> {
         let facts = self.store.record_facts(&armed.id()).await?;
-        let detail = facts.ok_or(NotAsked::NoRecord)?.detail;
-        Source::find(self.store, self.providers, &self.context.operator, detail).await
+        let mut facts = facts.ok_or(NotAsked::NoRecord)?;
+        let request = LookUpRequest::for_record(&self.store, &mut facts, &self.context.operator);
+        let asks_provider = has_adapter(&self.providers, request.provider.as_ref());
+        let asking = async {
+            let mut results = look_up(&self.store, &self.providers, vec![request]).await;
+            results.pop().unwrap_or(Err(NotAsked::NoRecord))
+        };
+        let logging = async {
+            self.store
+                .begin_lookup(&armed)
+                .await
+                .map_err(NotAsked::IntentNotLogged)
+        };
+        let (intent, evidence) = match storage {
+            EvidenceStorage::Memory => {
+                let evidence = asking.await?;
+                let detail = Some(evidence.outcome.word().to_owned());
+                return Ok((Outcome::Done { log: None, detail }, Some(evidence)));
+            }
+            EvidenceStorage::Database if asks_provider => (logging.await?, asking.await?),
+            // The reports may not contain the payment, and then there is no look-up to log.
+            EvidenceStorage::Database => {
+                let evidence = asking.await?;
+                (logging.await?, evidence)
+            }
+        };
+        let outcome = self.store.keep(armed, intent, &evidence).await;
+        Ok((outcome, Some(evidence)))
     }
 }
 

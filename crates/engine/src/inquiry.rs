@@ -1,20 +1,18 @@
 //! Collects the data about one customer's purchase, and decides whether it was charged twice. The
 //! `triage` and `show` commands and the search for refunds use it.
 
-use super::ask_provider::ask_provider;
-use super::look_up::follow_up;
+use super::look_up::{self, LookUpRequest, has_adapter};
 use guard::record_facts::RecordFacts;
 use monitor::store_error::StoreError;
 use payments::evidence::Evidence;
 use payments::evidence::LookupOutcome;
 use payments::ids::RecordId;
 use payments::ids::{Operator, ProviderName, ProviderRef};
-use payments::policy::{Context, Policy};
+use payments::policy::Context;
 use payments::query::{Query, Window};
 use payments::record::RecordStatus;
 use payments::time::Instant;
 use provider::HttpProvider;
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use store::postgres::PgStore;
 use triage::case::Case;
@@ -135,79 +133,54 @@ pub async fn look_up(
     inquiries: &mut [Inquiry],
     unanswered: &mut Vec<String>,
 ) {
-    let not_asked =
-        |key: &CaseKey, why: &str| format!("The provider was not asked about {}: {why}.", key.id);
-    let mut by_provider: BTreeMap<Option<ProviderName>, (Vec<&mut CaseKey>, Vec<Query>)> =
-        BTreeMap::new();
-    for inquiry in &*inquiries {
-        let more = inquiry.case.keys().len().saturating_sub(MOST_KEYS);
+    let mut requests = Vec::new();
+    let mut waiting = Vec::new();
+    for Inquiry { case, keys } in inquiries {
+        let more = case.keys().len().saturating_sub(MOST_KEYS);
         if more > 0 {
             unanswered.push(format!(
                 "The provider was not asked about {more} more keys, because at most \
                  {MOST_KEYS} idempotency keys are looked up for one case."
             ));
         }
-    }
-    for (case, key) in inquiries
-        .iter_mut()
-        .flat_map(|Inquiry { case, keys }| keys.iter_mut().map(|key| (&*case, key)))
-    {
-        match query(case, key, operator, store.policy()) {
-            Some((name, query)) => {
-                let (keys, queries) = by_provider.entry(name).or_default();
-                keys.push(key);
-                queries.push(query);
+        for CaseKey { id, facts, asked } in keys {
+            match request_for(store, case, id, facts.as_mut(), operator) {
+                None => unanswered.push(not_asked(id, "it has neither a record nor a payment")),
+                Some(request) if can_be_answered(providers, &request) => {
+                    waiting.push((&*id, request.provider.clone(), asked));
+                    requests.push(request);
+                }
+                Some(request) => unanswered.push(no_adapter(id, request.provider.as_ref())),
             }
-            None => unanswered.push(not_asked(key, "it has neither a record nor a payment")),
         }
     }
-    for (name, (keys, queries)) in by_provider {
-        let Some(provider) = providers
-            .iter()
-            .find(|provider| Some(provider.name()) == name.as_ref())
-        else {
-            let why = format!(
-                "no adapter is configured for provider {}",
-                name.as_ref().map_or("(not known)", |name| name.as_str())
-            );
-            for (key, query) in keys.into_iter().zip(&queries) {
-                match from_reports(store, key, query, name.as_ref()).await {
-                    Some(evidence) => key.asked.push(evidence),
-                    None => unanswered.push(not_asked(key, &why)),
-                }
+    let results = look_up::look_up(store, providers, requests).await;
+    for ((id, provider, asked), result) in waiting.into_iter().zip(results) {
+        match result {
+            Ok(evidence) => {
+                unanswered.extend(no_answer(id, &evidence));
+                asked.push(evidence);
             }
-            continue;
-        };
-        for (key, mut evidence) in keys
-            .into_iter()
-            .zip(ask_provider(store, provider, &queries).await)
-        {
-            if let Some(facts) = &mut key.facts {
-                let (completed, reread) = follow_up(store, provider, &facts.detail, evidence).await;
-                evidence = completed;
-                if let Some(reread) = reread {
-                    *facts = reread;
-                }
-            }
-            unanswered.extend(no_answer(&key.id, &evidence));
-            key.asked.push(evidence);
+            Err(_) => unanswered.push(no_adapter(id, provider.as_ref())),
         }
     }
 }
 
-/// Returns what settlement reports and verified events say about an unfinished payment whose
-/// provider cannot be asked. A resume rests on the same evidence.
-async fn from_reports(
-    store: &PgStore,
-    key: &CaseKey,
-    query: &Query,
-    provider: Option<&ProviderName>,
-) -> Option<Evidence> {
-    // They show a charge but cannot rule out another, which is the question about a finished payment.
-    if key.facts.as_ref()?.detail.record.status != RecordStatus::Processing {
-        return None;
-    }
-    store.look_up_in_reports(query, provider?).await.ok()?
+/// Without an adapter, only an unfinished payment is looked up. Settlement reports and events show
+/// a charge but cannot rule out another, which is the question about a finished payment.
+fn can_be_answered(providers: &[Arc<HttpProvider>], request: &LookUpRequest<'_>) -> bool {
+    let facts = request.facts.as_deref();
+    has_adapter(providers, request.provider.as_ref())
+        || facts.is_some_and(|facts| facts.detail.record.status == RecordStatus::Processing)
+}
+
+fn not_asked(id: &RecordId, why: &str) -> String {
+    format!("The provider was not asked about {id}: {why}.")
+}
+
+fn no_adapter(id: &RecordId, provider: Option<&ProviderName>) -> String {
+    let name = provider.map_or("(not known)", ProviderName::as_str);
+    not_asked(id, &format!("no adapter is configured for provider {name}"))
 }
 
 /// Returns a warning if a provider look-up failed, found nothing or may be incomplete.
@@ -229,23 +202,25 @@ fn no_answer(id: &RecordId, evidence: &Evidence) -> Option<String> {
     }
 }
 
-/// Returns the provider and the look-up query for an idempotency key, or `None` if there is no id
-/// to search by.
-fn query(
+/// Returns the look-up for an idempotency key, or `None` if there is no id to search by.
+fn request_for<'a>(
+    store: &PgStore,
     case: &Case,
-    key: &CaseKey,
+    id: &RecordId,
+    facts: Option<&'a mut RecordFacts>,
     operator: &Operator,
-    policy: &Policy,
-) -> Option<(Option<ProviderName>, Query)> {
-    match &key.facts {
-        Some(facts) => Some((
-            facts.detail.record.provider.clone(),
-            Query::about(&facts.detail, operator.clone()).until_last_send(&facts.detail, policy),
-        )),
-        // The record may have been removed while its payment still exists.
-        None => query_for_payment(case, &key.id, operator)
-            .or_else(|| query_for_report(case, &key.id, operator)),
+) -> Option<LookUpRequest<'a>> {
+    if let Some(facts) = facts {
+        return Some(LookUpRequest::for_record(store, facts, operator));
     }
+    // The record may have been removed while its payment still exists.
+    let (provider, query) =
+        query_for_payment(case, id, operator).or_else(|| query_for_report(case, id, operator))?;
+    Some(LookUpRequest {
+        provider,
+        query,
+        facts: None,
+    })
 }
 
 fn query_for_payment(

@@ -1,22 +1,26 @@
-//! Looks up one payment at its provider, or in the loaded settlement reports if no API adapter is
-//! configured for that provider.
-
-mod many;
+//! Looks up payments at their providers, or in the loaded settlement reports where no adapter is
+//! configured. Nothing is stored.
+//!
+//! Plans, tickets, reports and the final check before a change all call [`look_up`], so they send
+//! the same queries about a payment.
 
 use std::sync::Arc;
 
-pub use many::{LookedUp, look_up_many};
+use futures_util::stream::{self, StreamExt as _};
 
-use super::ask_provider::ask_about;
-use super::missed_event::add_missed_event;
+use crate::ask_provider::ask_provider;
+use crate::clock;
+use crate::missed_event::add_missed_event;
 use guard::record_facts::RecordFacts;
 use monitor::store_error::StoreError;
 use payments::evidence::{Evidence, LookupOutcome};
-use payments::ids::{Operator, ProviderName};
+use payments::ids::{Operator, ProviderName, RecordId};
 use payments::query::Query;
-use payments::record::RecordDetail;
 use provider::HttpProvider;
 use store::postgres::PgStore;
+
+/// The number of payments whose missed webhook event is searched for at the same time.
+const EVENTS_AT_ONCE: usize = 8;
 
 /// The reason why a look-up could not be made.
 #[derive(Debug, thiserror::Error)]
@@ -42,115 +46,201 @@ pub enum NotAsked {
     IntentNotLogged(StoreError),
 }
 
-/// The data source for looking up one payment: the provider's API or the loaded settlement reports.
-pub enum Source<'a> {
-    Provider {
-        provider: &'a HttpProvider,
-        store: &'a PgStore,
-        detail: Box<RecordDetail>,
-        query: Box<Query>,
-    },
-    /// The evidence that was found in the loaded settlement reports.
-    Reports(Box<Evidence>),
+/// A payment to look up.
+pub struct LookUpRequest<'a> {
+    pub provider: Option<ProviderName>,
+    pub query: Query,
+    /// The payment's record, if it has one. It is read again if the look-up reveals a new id.
+    pub facts: Option<&'a mut RecordFacts>,
 }
 
-impl<'a> Source<'a> {
-    /// Chooses whether a record is looked up at the provider or in the settlement reports. No
-    /// provider is contacted yet.
-    pub async fn find(
-        store: &'a PgStore,
-        providers: &'a [Arc<HttpProvider>],
-        operator: &Operator,
-        detail: RecordDetail,
-    ) -> Result<Self, NotAsked> {
-        let query =
-            Query::about(&detail, operator.clone()).until_last_send(&detail, store.policy());
-        let name = detail
-            .record
-            .provider
-            .clone()
-            .ok_or(NotAsked::ProviderNotKnown)?;
-        if let Some(provider) = providers.iter().find(|provider| *provider.name() == name) {
-            return Ok(Self::Provider {
-                provider,
-                store,
-                detail: Box::new(detail),
-                query: Box::new(query),
-            });
-        }
-        match store.look_up_in_reports(&query, &name).await {
-            Ok(Some(evidence)) => Ok(Self::Reports(Box::new(evidence))),
-            Ok(None) => Err(NotAsked::NoAdapter(name)),
-            Err(why) => Err(NotAsked::ReportsUnreadable(name, why)),
+impl<'a> LookUpRequest<'a> {
+    pub fn for_record(store: &PgStore, facts: &'a mut RecordFacts, operator: &Operator) -> Self {
+        Self {
+            provider: facts.detail.record.provider.clone(),
+            query: query_for(store, facts, operator),
+            facts: Some(facts),
         }
     }
+}
 
-    pub async fn answer(self) -> Evidence {
-        match self {
-            Self::Provider {
-                provider,
-                store,
-                detail,
-                query,
-            } => {
-                let first = ask_about(store, provider, &query).await;
-                follow_up(store, provider, &detail, first).await.0
+/// A record, and the look-up that was just made for it.
+#[derive(Debug)]
+pub struct LookedUp {
+    pub facts: RecordFacts,
+    pub evidence: Result<Evidence, NotAsked>,
+}
+
+impl LookedUp {
+    /// Returns the record with this look-up as its only new one. Without a look-up it has none at
+    /// all, so that an older one is not taken for the present.
+    pub fn into_current(mut self) -> RecordFacts {
+        match self.evidence {
+            Ok(evidence) => {
+                self.facts
+                    .evidence
+                    .retain(|old| old.started_at < evidence.started_at);
+                self.facts.evidence.insert(0, evidence);
             }
-            Self::Reports(evidence) => *evidence,
+            Err(_) => self.facts.evidence.clear(),
+        }
+        self.facts
+    }
+}
+
+/// Returns true if an adapter is configured for this provider.
+pub fn has_adapter(providers: &[Arc<HttpProvider>], name: Option<&ProviderName>) -> bool {
+    providers
+        .iter()
+        .any(|provider| Some(provider.name()) == name)
+}
+
+/// Looks up payments, and returns the results in the same order. A list of charges that covers
+/// several of them is fetched only once.
+pub async fn look_up(
+    store: &PgStore,
+    providers: &[Arc<HttpProvider>],
+    requests: Vec<LookUpRequest<'_>>,
+) -> Vec<Result<Evidence, NotAsked>> {
+    let mut results = Vec::with_capacity(requests.len());
+    let mut rest: Vec<_> = requests.into_iter().enumerate().collect();
+    for provider in providers {
+        let (positions, own): (Vec<usize>, Vec<_>) = rest
+            .extract_if(.., |(_, request)| {
+                request.provider.as_ref() == Some(provider.name())
+            })
+            .unzip();
+        let found = Box::pin(at_provider(store, provider, own)).await;
+        results.extend(positions.into_iter().zip(found.into_iter().map(Ok)));
+    }
+    for (position, request) in rest {
+        results.push((position, Box::pin(in_reports(store, request)).await));
+    }
+    results.sort_by_key(|(position, _)| *position);
+    results.into_iter().map(|(_, result)| result).collect()
+}
+
+/// Calls [`look_up`] for records that were just read, and returns each with its result.
+pub async fn look_up_records(
+    store: &PgStore,
+    providers: &[Arc<HttpProvider>],
+    operator: &Operator,
+    mut records: Vec<RecordFacts>,
+) -> Vec<LookedUp> {
+    let elapsed = clock::stopwatch();
+    let requests = records
+        .iter_mut()
+        .map(|facts| LookUpRequest::for_record(store, facts, operator))
+        .collect();
+    let results = look_up(store, providers, requests).await;
+    // A look-up must not seem to lie in the future of the record that it is judged with.
+    let passed = chrono::TimeDelta::from_std(elapsed()).unwrap_or_default();
+    let advance = |(mut facts, evidence): (RecordFacts, _)| {
+        facts.at = facts.at.checked_add_signed(passed).unwrap_or(facts.at);
+        LookedUp { facts, evidence }
+    };
+    records.into_iter().zip(results).map(advance).collect()
+}
+
+async fn in_reports(store: &PgStore, request: LookUpRequest<'_>) -> Result<Evidence, NotAsked> {
+    let name = request.provider.ok_or(NotAsked::ProviderNotKnown)?;
+    match store.look_up_in_reports(&request.query, &name).await {
+        Ok(Some(evidence)) => Ok(evidence),
+        Ok(None) => Err(NotAsked::NoAdapter(name)),
+        Err(why) => Err(NotAsked::ReportsUnreadable(name, why)),
+    }
+}
+
+/// A record and the result of its look-up so far.
+type InProgress<'a> = (&'a mut RecordFacts, &'a mut Evidence);
+
+async fn at_provider(
+    store: &PgStore,
+    provider: &HttpProvider,
+    mut requests: Vec<LookUpRequest<'_>>,
+) -> Vec<Evidence> {
+    let queries: Vec<Query> = requests.iter().map(|one| one.query.clone()).collect();
+    let mut results = ask_provider(store, provider, &queries).await;
+    ask_again(store, provider, with_records(&mut requests, &mut results)).await;
+    let mut searches = Vec::new();
+    for (facts, evidence) in with_records(&mut requests, &mut results) {
+        searches.push(add_missed_event(store, provider, &facts.detail, evidence));
+    }
+    stream::iter(searches)
+        .buffer_unordered(EVENTS_AT_ONCE)
+        .collect::<()>()
+        .await;
+    results
+}
+
+/// Pairs each result with its record, and leaves out the payments that have none.
+fn with_records<'a>(
+    requests: &'a mut [LookUpRequest<'_>],
+    results: &'a mut [Evidence],
+) -> Vec<InProgress<'a>> {
+    requests
+        .iter_mut()
+        .zip(results)
+        .filter_map(|(request, evidence)| Some((request.facts.as_deref_mut()?, evidence)))
+        .collect()
+}
+
+/// Repeats the look-ups whose response has revealed an id that our rows lack, such as the order's.
+async fn ask_again(store: &PgStore, provider: &HttpProvider, all: Vec<InProgress<'_>>) {
+    let mut repeated = reread_where_ids_were_learned(store, all).await;
+    let queries: Vec<Query> = repeated
+        .iter()
+        .map(|(facts, first)| query_for(store, facts, &first.operator))
+        .collect();
+    let results = ask_provider(store, provider, &queries).await;
+    for ((_, evidence), second) in repeated.iter_mut().zip(results) {
+        if second.charges().is_empty() {
+            let why = format!("a second request gave: {}", second.outcome.word());
+            mark_incomplete(evidence, &why);
+        } else {
+            **evidence = second;
         }
     }
+    reread_where_ids_were_learned(store, repeated).await;
 }
 
-/// Repeats a look-up if the provider's response revealed an id that our rows lack, such as the
-/// order id. Returns the final result, and the record if it was read again.
-///
-/// Every look-up of a record calls this function, so that the final check before a change sends the
-/// same queries as the operator's look-up.
-pub async fn follow_up(
-    store: &PgStore,
-    provider: &HttpProvider,
-    detail: &RecordDetail,
-    first: Evidence,
-) -> (Evidence, Option<RecordFacts>) {
-    let (mut evidence, facts) = ask_again(store, provider, detail, first).await;
-    let detail = facts.as_ref().map_or(detail, |facts| &facts.detail);
-    add_missed_event(store, provider, detail, &mut evidence).await;
-    (evidence, facts)
+fn query_for(store: &PgStore, facts: &RecordFacts, operator: &Operator) -> Query {
+    Query::about(&facts.detail, operator.clone()).until_last_send(&facts.detail, store.policy())
 }
 
-async fn ask_again(
+/// Reads those records again whose look-up has revealed something new, and returns them. A look-up
+/// whose record cannot be read is marked as incomplete.
+async fn reread_where_ids_were_learned<'a>(
     store: &PgStore,
-    provider: &HttpProvider,
-    detail: &RecordDetail,
-    first: Evidence,
-) -> (Evidence, Option<RecordFacts>) {
-    if !store.learn_from(detail, &first) {
-        return (first, None);
+    mut all: Vec<InProgress<'a>>,
+) -> Vec<InProgress<'a>> {
+    all.retain(|(facts, evidence)| store.learn_from(&facts.detail, evidence));
+    if all.is_empty() {
+        return all;
     }
-    let facts = match store.record_facts(&detail.record.id).await {
-        Ok(Some(facts)) => facts,
-        Ok(None) => return (incomplete(first, "the record no longer exists"), None),
-        Err(why) => return (incomplete(first, &why.to_string()), None),
+    let ids: Vec<RecordId> = all
+        .iter()
+        .map(|(facts, _)| facts.detail.record.id.clone())
+        .collect();
+    let (read, why) = match store.facts_of(&ids).await {
+        Ok(read) => (read, "the record no longer exists".to_owned()),
+        Err(error) => (Vec::new(), error.to_string()),
     };
-    let query = Query::about(&facts.detail, first.operator.clone())
-        .until_last_send(&facts.detail, store.policy());
-    let second = ask_about(store, provider, &query).await;
-    if second.charges().is_empty() {
-        let why = format!("a second request gave: {}", second.outcome.word());
-        return (incomplete(first, &why), Some(facts));
-    }
-    if !store.learn_from(&facts.detail, &second) {
-        return (second, Some(facts));
-    }
-    let newer = store.record_facts(&detail.record.id).await;
-    (second, newer.ok().flatten().or(Some(facts)))
+    let mut read = read.into_iter();
+    all.retain_mut(|(facts, evidence)| {
+        let Some(newer) = read.next().flatten() else {
+            mark_incomplete(evidence, &why);
+            return false;
+        };
+        **facts = newer;
+        true
+    });
+    all
 }
 
-/// Marks a look-up result as incomplete. The charges that were found are kept, but there may be
-/// others.
-fn incomplete(mut evidence: Evidence, why: &str) -> Evidence {
+/// Keeps the charges that were found, and records that there may be others.
+fn mark_incomplete(evidence: &mut Evidence, why: &str) {
     if let LookupOutcome::Found { unanswered, .. } = &mut evidence.outcome {
         unanswered.get_or_insert_with(|| why.to_owned());
     }
-    evidence
 }

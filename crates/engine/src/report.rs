@@ -16,7 +16,7 @@ use payments::time::{self, Instant, Seconds};
 use triage::verdict::Verdict;
 
 use crate::inquiry::{self, Inquiry};
-use crate::look_up::{LookedUp, look_up_many};
+use crate::look_up::{LookedUp, look_up_records};
 use crate::session::Session;
 
 /// The number of payments that are looked up together.
@@ -220,7 +220,7 @@ async fn examine(
                 )),
             }
         }
-        let looked_up = look_up_many(
+        let looked_up = look_up_records(
             &session.store,
             &session.providers,
             &session.context.operator,

@@ -1,10 +1,10 @@
-//! Reads records and looks them up at the provider, for plans that are made outside a dialog.
+//! Reads records, looks them up and stores the results, on behalf of one operator.
 
 use std::sync::Arc;
 
 use crate::clock;
-use crate::executor::{EvidenceStorage, Executor, stored_copy};
-use crate::look_up::{LookedUp, look_up_many};
+use crate::executor::{EvidenceStorage, stored_copy};
+use crate::look_up::{LookedUp, look_up_records};
 use crate::observer::{Depth, Observer};
 use guard::action::Request;
 use guard::log::Outcome;
@@ -14,7 +14,7 @@ use guard::saved_plan::{Origin, Status, StepResult};
 use guard::server::ServerFacts;
 use monitor::backlog::Backlog;
 use monitor::store_error::StoreError;
-use payments::evidence::Evidence;
+use payments::evidence::{Evidence, LookupOutcome};
 use payments::ids::RecordId;
 use payments::live::is_offline;
 use payments::policy::Context;
@@ -60,6 +60,13 @@ impl From<Stopped> for StepResult {
 
 /// A record as it was read after a look-up, and the result of that look-up.
 pub type Answered = Result<(RecordFacts, Evidence), Stopped>;
+
+/// Returns true if a look-up was sent and the provider did not answer it.
+pub fn is_unanswered(answer: &Answered) -> bool {
+    answer
+        .as_ref()
+        .is_ok_and(|(_, evidence)| matches!(evidence.outcome, LookupOutcome::Unreachable { .. }))
+}
 
 impl Session {
     /// Connects to the database, and adds the database role to the operator's context.
@@ -107,14 +114,6 @@ impl Session {
         self.server.read_only.as_ref().or(closed)
     }
 
-    pub fn executor(&self) -> Executor<'_> {
-        Executor {
-            store: &self.store,
-            providers: &self.providers,
-            context: &self.context,
-        }
-    }
-
     pub async fn read(&self, id: &RecordId) -> Result<RecordFacts, Stopped> {
         let facts = self.store.record_facts(id).await?;
         facts.ok_or_else(|| Stopped::NoRecord(id.clone()))
@@ -145,9 +144,9 @@ impl Session {
         storage: EvidenceStorage,
     ) -> Vec<Answered> {
         if let [only] = records.as_slice() {
-            return vec![Box::pin(self.look_up(only, storage)).await];
+            return vec![Box::pin(self.look_up_with_intent(only, storage)).await];
         }
-        let looked_up = look_up_many(
+        let looked_up = look_up_records(
             &self.store,
             &self.providers,
             &self.context.operator,
@@ -202,15 +201,15 @@ impl Session {
         }
     }
 
-    /// Looks a record up at its provider, with the same safety checks as in the console. Returns
-    /// the record as reread afterwards, and the look-up result.
-    pub async fn look_up(
+    /// Looks up a group of one. The audit log shows that as an intent and an outcome, and each look-up
+    /// of a larger group as one event.
+    async fn look_up_with_intent(
         &self,
         facts: &RecordFacts,
         storage: EvidenceStorage,
     ) -> Result<(RecordFacts, Evidence), Stopped> {
         let armed = self.arm_look_up(facts)?;
-        let evidence = match self.executor().execute(armed, storage).await {
+        let evidence = match self.execute_look_up(armed, storage).await {
             (Outcome::Done { .. }, Some(evidence)) => evidence,
             (Outcome::Done { .. }, None) => {
                 return Err(Stopped::LookUp("It returned no result.".to_owned()));

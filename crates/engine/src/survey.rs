@@ -8,7 +8,7 @@ use std::time::Duration;
 use tokio::sync::watch;
 
 use crate::clock;
-use crate::look_up::look_up_many;
+use crate::look_up::look_up_records;
 use monitor::cause::{records_at, unresolved_positions};
 use monitor::snapshot::{Attention, Snapshot};
 use monitor::survey::{Standing, Survey, Surveyed};
@@ -136,7 +136,7 @@ impl Surveyor {
         let ids: Vec<RecordId> = targets.iter().map(|target| target.id.clone()).collect();
         let read = self.store.facts_of(&ids).await.ok()?;
         let records = read.into_iter().flatten().collect();
-        let looked_up = look_up_many(
+        let looked_up = look_up_records(
             &self.store,
             &self.providers,
             &self.context.operator,

@@ -5,12 +5,13 @@ use std::sync::Arc;
 
 use tokio::sync::Mutex;
 
-use super::executor::{EvidenceStorage, Executed, Executor, not_sent, stored_copy};
+use super::executor::{EvidenceStorage, Executed, FinalCheck, not_sent, stored_copy};
 use super::find_charge::find_for_ticket;
 use super::poller::StoreSlot;
 use super::refunds::{self, OtherCustomers};
 use super::session::Session;
 use guard::acknowledgement::Acknowledgement;
+use guard::action::Change;
 use guard::approval::ApprovalAction;
 use guard::log::{LogEntry, Outcome, RefusedEvent};
 use guard::plan::Armed;
@@ -79,7 +80,7 @@ impl Worker {
         })
     }
 
-    /// Returns a session for a plan or a report that covers many payments.
+    /// Returns a session for an action, a plan or a report.
     pub async fn session(&self) -> Result<Session, StoreError> {
         Session::connect(
             self.store()?,
@@ -203,16 +204,18 @@ impl Worker {
     }
 
     async fn send_change(self, armed: Armed, storage: EvidenceStorage) -> Executed {
-        let store = match self.store() {
-            Ok(store) => store,
+        let session = match self.session().await {
+            Ok(session) => session,
             Err(error) => return (not_sent(&format!("{error}.")), None),
         };
-        let executor = Executor {
-            store: &store,
-            providers: &self.providers,
-            context: &self.context,
-        };
-        executor.execute(armed, storage).await
+        if armed.change() == &Change::LookUp {
+            return session.execute_look_up(armed, storage).await;
+        }
+        let mut results = session.execute(vec![armed], FinalCheck::Separate).await;
+        results.pop().unwrap_or_else(|| {
+            let why = "the action returned no result".to_owned();
+            (Outcome::Unknown { why, intent: None }, None)
+        })
     }
 
     async fn send_approval(self, action: ApprovalAction) -> Executed {
@@ -225,12 +228,12 @@ impl Worker {
 
 /// Marks a future as part of an action, so that a test can stop it at every await.
 #[cfg(debug_assertions)]
-fn as_action<F: Future>(work: F) -> impl Future<Output = F::Output> {
+pub fn as_action<F: Future>(work: F) -> impl Future<Output = F::Output> {
     super::fault::action(work)
 }
 
 /// Returns the future unchanged, because release builds cannot inject faults.
 #[cfg(not(debug_assertions))]
-fn as_action<F: Future>(work: F) -> F {
+pub fn as_action<F: Future>(work: F) -> F {
     work
 }

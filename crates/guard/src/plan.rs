@@ -17,7 +17,6 @@ use payments::text::hex;
 use payments::time::Instant;
 
 mod arm;
-mod bulk;
 mod command;
 mod draw;
 pub mod expect;
@@ -26,7 +25,6 @@ mod last_look;
 mod pending_command;
 mod phrase;
 
-pub use bulk::{Baseline, BulkArmed, BulkPlan, BulkRequest, LeftOut, Marked, Progress};
 pub use command::Command;
 pub(super) use draw::{change_for, order_part, said_of};
 pub use draw::{draw, step_for, step_of};
@@ -71,7 +69,7 @@ pub struct Words {
     pub incident: String,
 }
 
-/// A change that passed every check. Only [`Plan::arm`] and [`BulkArmed::arm_next`] make one; acting uses it up.
+/// A change that passed every check. Only [`Plan::arm`] makes one; acting uses it up.
 #[derive(Debug)]
 pub struct Armed {
     order: Command,

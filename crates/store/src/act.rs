@@ -16,7 +16,6 @@ use super::postgres::PgStore;
 use super::reading::{self, Given};
 use call::{Answered, Failed, Word, call};
 use guard::acknowledgement::Acknowledgement;
-use guard::action::Change;
 use guard::approval::ApprovalAction;
 use guard::log::{LogEntry, Outcome, RefusedEvent};
 use guard::plan::{Armed, Command, PendingCommand};
@@ -28,27 +27,20 @@ use payments::ids::LogId;
 use pgconnect::Session;
 
 impl PgStore {
-    /// Carries out an armed change.
+    /// Carries out an armed change, as a batch of one.
     pub async fn act(&self, armed: Armed) -> Outcome {
-        // A look-up changes nothing of the database's; what is withdrawn is a consent.
-        if matches!(armed.change(), Change::LookUp | Change::Withdraw { .. }) {
-            return Outcome::Refused {
-                why: "This action does not change the database. Nothing was sent.".to_owned(),
-            };
-        }
-        self.carry_out(&format!("do_{}", armed.change().word()), armed.order())
-            .await
+        only(self.act_on_many(vec![armed]).await)
     }
 
-    /// Asks for approval, answers, or takes back.
+    /// Makes, decides or withdraws a request for approval, as a batch of one.
     pub async fn consent(&self, consent: ApprovalAction) -> Outcome {
-        self.carry_out(function_of(&consent), consent.order()).await
+        only(self.consent_to_many(vec![consent]).await)
     }
 
     /// Logs that an operator has acknowledged a finding.
     pub async fn acknowledge(&self, acknowledgement: Acknowledgement) -> Outcome {
-        self.carry_out("do_acknowledge", acknowledgement.order())
-            .await
+        let call = ("do_acknowledge".to_owned(), acknowledgement.order());
+        only(self.carry_out(vec![call]).await)
     }
 
     /// Tells the polls and live reconciliation that something may have changed.
@@ -57,40 +49,11 @@ impl PgStore {
         self.writes.send_replace(());
     }
 
-    /// Writes the intent in a transaction of its own, then makes the call, which stores its outcome.
-    async fn carry_out(&self, function: &str, order: &Command) -> Outcome {
-        let mut line = match ready(self).await {
-            Ok(line) => line,
-            Err(why) => {
-                return Outcome::Refused {
-                    why: format!("{why}. Nothing was sent."),
-                };
-            }
-        };
-        let outcome = match begin(self, &mut line, order).await {
-            Ok(intent) => {
-                finish(
-                    self,
-                    line,
-                    function,
-                    &Follows {
-                        intent,
-                        evidence: None,
-                        order,
-                    },
-                )
-                .await
-            }
-            Err(outcome) => outcome,
-        };
-        self.note_write();
-        outcome
-    }
-
     /// Writes the intent of a look-up, before the provider is asked.
     pub async fn begin_lookup(&self, armed: &Armed) -> Result<LogId, StoreError> {
         let mut line = ready(self).await?;
-        let begun = begin(self, &mut line, armed.order()).await;
+        let answer = call(self, &mut line, "do_intent", json!(armed.order())).await;
+        let begun = intent_of(self, armed.order(), answer);
         line.close().await;
         begun.map_err(|outcome| StoreError::CannotAnswer {
             why: match outcome {
@@ -106,7 +69,7 @@ impl PgStore {
 
     /// Keeps what a look-up said, with the outcome of its intent.
     pub async fn keep(&self, armed: Armed, intent: LogId, evidence: &Evidence) -> Outcome {
-        let line = match ready(self).await {
+        let mut line = match ready(self).await {
             Ok(line) => line,
             Err(why) => {
                 self.note_cut_off(armed.order());
@@ -120,7 +83,16 @@ impl PgStore {
             evidence: Some(stored(evidence)),
             order: armed.order(),
         };
-        finish(self, line, "do_evidence", &order).await
+        let answer = call(self, &mut line, "do_evidence", json!(order)).await;
+        let (outcome, state) = outcome_of_call(self, &order, answer);
+        match state {
+            // The connection is of no more use, and what it carried must not be cancelled.
+            IntentState::InDoubt => return outcome,
+            IntentState::Open => close(self, &mut line, &order).await,
+            IntentState::Ended => {}
+        }
+        line.close().await;
+        outcome
     }
 
     /// Returns what came of an intent whose outcome is Unknown. Closes it as "not done" if it can no longer come to
@@ -197,6 +169,14 @@ impl PgStore {
     }
 }
 
+/// Returns the outcome of a batch of one.
+fn only(mut outcomes: Vec<Outcome>) -> Outcome {
+    outcomes.pop().unwrap_or_else(|| Outcome::Unknown {
+        why: "The database sent no response.".to_owned(),
+        intent: None,
+    })
+}
+
 fn function_of(consent: &ApprovalAction) -> &'static str {
     match consent.order().action {
         "ask" => "do_ask",
@@ -215,15 +195,6 @@ pub(super) async fn ready(store: &PgStore) -> Result<Session, StoreError> {
         });
     }
     reading::open(&store.options).await
-}
-
-/// Appends the intent row. Whatever goes wrong here, nothing was changed: the call was not sent.
-async fn begin(store: &PgStore, line: &mut Session, order: &Command) -> Result<LogId, Outcome> {
-    intent_of(
-        store,
-        order,
-        call(store, line, "do_intent", json!(order)).await,
-    )
 }
 
 /// Returns the id of an intent, or the outcome of an action whose intent was not logged.
@@ -257,25 +228,6 @@ fn intent_of(
             )))
         }
     }
-}
-
-/// Sends the call that follows an intent, and says what came of it.
-async fn finish(
-    store: &PgStore,
-    mut line: Session,
-    function: &str,
-    order: &Follows<'_>,
-) -> Outcome {
-    let answer = call(store, &mut line, function, json!(order)).await;
-    let (outcome, left) = outcome_of_call(store, order, answer);
-    match left {
-        // The connection is of no more use, and what it carried must not be cancelled.
-        IntentState::InDoubt => return outcome,
-        IntentState::Open => close(store, &mut line, order).await,
-        IntentState::Ended => {}
-    }
-    line.close().await;
-    outcome
 }
 
 /// The state in which a call has left its intent.

@@ -18,7 +18,6 @@ use guard::record_facts::RecordFacts;
 use guard::saved_plan::{Proposal, SavedPlan};
 use payments::answer::Answer;
 use payments::application::Agreement;
-use payments::evidence::LookupOutcome;
 use payments::ids::{OrderId, PaymentId, RecordId};
 use payments::time::Seconds;
 use pgconnect::Variable;
@@ -199,8 +198,8 @@ impl Planner<'_> {
         let ids = self.backlog().await?;
         let mut planning = Planning::new(self.session, &ids, self.keeping);
         let mut advance = progress::bar("Looking up", ids.len(), out);
-        while let Some(count) = Box::pin(planning.next_batch()).await {
-            advance(count, out);
+        while let Some(batch) = Box::pin(planning.next_batch()).await {
+            advance(batch.len(), out);
         }
         let (proposals, gaps) = planning.finish();
         self.gaps.extend(gaps);
@@ -235,22 +234,15 @@ impl Planner<'_> {
         Ok(ids)
     }
 
+    /// Plans a group of one. It fails only if the record cannot be read.
     async fn propose(&mut self, id: &RecordId) -> Result<Proposal, Stopped> {
-        let context = &self.session.context;
-        let before = self.session.read(id).await?;
-        match self.session.look_up(&before, self.keeping).await {
-            Ok((facts, evidence)) => {
-                if matches!(evidence.outcome, LookupOutcome::Unreachable { .. }) {
-                    let gap = format!("NOT KNOWN: the provider did not answer about {id}.");
-                    self.gaps.push(gap);
-                }
-                Ok(Proposal::new(facts, evidence, context, clock::now()))
-            }
-            Err(why) => {
-                let gap = format!("NOT KNOWN: {id} could not be looked up.");
-                self.gaps.push(gap);
-                Ok(Proposal::without_look_up(before, &why.to_string(), context))
-            }
-        }
+        let mut planning = Planning::new(self.session, std::slice::from_ref(id), self.keeping);
+        let results = Box::pin(planning.next_batch()).await.unwrap_or_default();
+        let (proposal, gaps) = planning.finish_single();
+        self.gaps.extend(gaps);
+        proposal.ok_or_else(|| {
+            let error = results.into_iter().find_map(|(_, result)| result.err());
+            error.unwrap_or_else(|| Stopped::NoRecord(id.clone()))
+        })
     }
 }

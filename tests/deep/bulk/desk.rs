@@ -4,14 +4,12 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use ::demo::service::PROVIDER;
-use chrono::{DateTime, Utc};
-use console::dialog::Dialog;
-use console::dialog::many::Many;
-use console::dialog::plan::Subject;
-use console::effect::Effect;
+use console::dialog::plan::PlanDialog;
+use console::dialog::steps::Phase;
 use console::keys::key::{Chord, Key};
 use console::{Acting, Model, Msg, Setup, update};
 use engine::clock;
+use guard::saved_plan::Status;
 use payments::ids::{Operator, ProviderName};
 use payments::policy::Context;
 use payments::time::Seconds;
@@ -32,8 +30,6 @@ use crate::support::store::demo;
 /// A person at a console.
 pub struct Desk {
     pub model: Model,
-    /// What was sent, and when by the model's time.
-    pub sent: Vec<(DateTime<Utc>, String)>,
     polling: poll::Polling,
     answers: mpsc::Receiver<Msg>,
     hands: EffectRunner,
@@ -74,7 +70,6 @@ impl Desk {
         };
         Self {
             model: Model::new(setup),
-            sent: Vec::new(),
             polling,
             answers,
             hands,
@@ -85,29 +80,9 @@ impl Desk {
         words(&draw(&self.model, 120, 60, clock::now()))
     }
 
-    /// Returns the screen's words on one line, so that a sentence is found wherever it wraps.
-    pub fn unwrapped(&self) -> String {
-        let picture = self.picture().replace('│', " ");
-        picture.split_whitespace().collect::<Vec<_>>().join(" ")
-    }
-
-    #[track_caller]
-    pub fn flow(&self) -> &Many {
-        match &self.model.dialog {
-            Some(Dialog::Plan(plan)) if let Subject::Many(many) = &plan.subject => many,
-            other => panic!("no bulk: {other:?}\n{}", self.picture()),
-        }
-    }
-
     fn take(&mut self, msg: Msg) {
         let now = clock::now();
         for effect in update(&mut self.model, msg, now) {
-            if let Effect::Act(_, armed) = &effect {
-                self.sent.push((
-                    now.0,
-                    format!("{} {}", armed.order().action, armed.id().key),
-                ));
-            }
             self.hands.start(effect, EvidenceStorage::Database);
         }
         update(&mut self.model, Msg::Drawn, now);
@@ -154,10 +129,9 @@ impl Desk {
         }
     }
 
-    /// Until words are on the screen.
-    pub async fn until_shown(&mut self, text: &str) {
-        self.until(text, |model| {
-            words(&draw(model, 120, 60, clock::now())).contains(text)
+    async fn until_phase(&mut self, phase: Phase) {
+        self.until(&format!("{phase:?}"), |model| {
+            model.plan().is_some_and(|plan| plan.steps.phase == phase)
         })
         .await;
     }
@@ -197,30 +171,36 @@ impl Desk {
     /// Looks up all that is marked.
     pub async fn look_up(&mut self) {
         self.write("al").await;
-        self.until_shown("WHAT WILL HAPPEN, ONE BY ONE").await;
+        self.until_phase(Phase::Plan).await;
         self.press(&[Key::Enter]).await;
-        self.until_shown("Enter close").await;
+        self.until_phase(Phase::Result).await;
     }
 
-    /// Plans to adopt all that is marked, and types everything right.
-    pub async fn adopt(&mut self) {
+    /// Makes a plan for the marked payments and types its phrase, but does not start it.
+    pub async fn plan(&mut self) {
         self.write("ar").await;
-        self.until_shown("WHAT WILL HAPPEN, ONE BY ONE").await;
+        self.until_phase(Phase::Plan).await;
         self.press(&[Key::Enter]).await;
         self.write("the workers died after the charge").await;
         self.press(&[Key::Tab]).await;
         self.write("INC-2291").await;
         self.press(&[Key::Enter]).await;
         let phrase = self
-            .flow()
-            .plan
-            .as_ref()
-            .expect("a plan")
-            .phrase()
+            .model
+            .plan()
+            .and_then(PlanDialog::phrase)
+            .expect("a phrase")
             .shown()
             .to_owned();
         self.write(&phrase).await;
+    }
+
+    /// Starts the plan, and returns the number of steps with each result.
+    pub async fn apply(&mut self) -> Vec<(Status, usize)> {
         self.press(&[Key::Enter]).await;
+        self.until_phase(Phase::Result).await;
+        let group = self.model.plan().and_then(PlanDialog::group);
+        group.expect("a group plan").counts().into_iter().collect()
     }
 
     /// Nothing is on its way any more.

@@ -103,14 +103,9 @@ async fn within<T>(work: impl Future<Output = T>) -> T {
 
 impl Player {
     /// Tells the person at it what to do.
-    pub async fn record(&mut self, deed: Deed, stuck: &Stuck) {
+    pub async fn record(&mut self, order: &Order) {
         self.seen.clear();
-        let order = Order {
-            deed,
-            scope: stuck.id.scope.to_string(),
-            key: stuck.id.key.to_string(),
-        };
-        let said = serde_json::to_string(&order).expect("an order");
+        let said = serde_json::to_string(order).expect("an order");
         self.desk
             .write_all(format!("{said}\n").as_bytes())
             .await
@@ -162,8 +157,8 @@ impl Player {
     }
 
     /// Does one thing to its end. Gives the moments that went by.
-    pub async fn watched(&mut self, deed: Deed, stuck: &Stuck) -> (Ended, Vec<Point>) {
-        self.record(deed, stuck).await;
+    pub async fn watched(&mut self, order: &Order) -> (Ended, Vec<Point>) {
+        self.record(order).await;
         let mut points = Vec::new();
         loop {
             match self.next().await {
@@ -178,7 +173,12 @@ impl Player {
 
     /// Does one thing to its end, without stopping.
     pub async fn undisturbed(&mut self, deed: Deed, stuck: &Stuck) -> Ended {
-        self.record(deed, stuck).await;
+        self.complete(&Order::One(deed, stuck.id.clone())).await
+    }
+
+    /// Carries out an order without pausing.
+    pub async fn complete(&mut self, order: &Order) -> Ended {
+        self.record(order).await;
         loop {
             match self.next().await {
                 Next::At(_) => self.run().await,

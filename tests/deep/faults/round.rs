@@ -10,7 +10,7 @@ use super::pipe::Way;
 use super::plan::{self, Depth, Part};
 use super::play::{self, Next, Player, Point};
 use super::stage::Stage;
-use super::worker::{Deed, Ended};
+use super::worker::{Deed, Ended, Order};
 use crate::support::scene::Stuck;
 
 /// What is done to the console at a moment.
@@ -31,7 +31,7 @@ pub enum Fault {
 }
 
 /// How often a round is played whose moment did not come.
-const TRIES: usize = 3;
+pub const TRIES: usize = 3;
 
 /// Everything rounds are played with.
 pub struct Rounds {
@@ -57,7 +57,7 @@ impl Rounds {
     }
 
     /// A console of this person, connected.
-    async fn player(&mut self, who: &'static str) -> Player {
+    pub async fn player(&mut self, who: &'static str) -> Player {
         if let Some((sits, player)) = self.player.take()
             && sits == who
         {
@@ -67,6 +67,11 @@ impl Rounds {
             Some((sits, starting)) if sits == who => starting.await.expect("a console"),
             _ => play::start(who, &self.stage).await.await,
         }
+    }
+
+    /// Keeps a console for the next round.
+    pub fn keep(&mut self, who: &'static str, player: Player) {
+        self.player = Some((who, player));
     }
 
     /// The next console starts while this one is looked at.
@@ -81,7 +86,9 @@ impl Rounds {
         let stuck = self.stage.record(action).await;
         let mut player = self.player(action.who()).await;
         // The first time statements are prepared; from the second on it is as it always is.
-        let (ended, points) = player.watched(action.deed(), &stuck).await;
+        let (ended, points) = player
+            .watched(&Order::One(action.deed(), stuck.id.clone()))
+            .await;
         assert_eq!(ended, Ended::Done, "{action:?} without a fault");
         self.player = Some((action.who(), player));
         self.judge(action, &stuck, "no fault").await;
@@ -129,6 +136,12 @@ impl Rounds {
                 self.stage.take_up().await;
             }
         }
+        self.finish().await;
+    }
+
+    /// Checks that enough rounds met their moment and that the audit log is intact.
+    pub async fn finish(mut self) {
+        let depth = Depth::asked();
         println!(
             "{} rounds, {depth:?}: {:?}; moments that did not come again: {:?}",
             self.played, self.counts, self.missed
@@ -177,12 +190,18 @@ impl Rounds {
         assert!(!said.contains("open:"), "{said}");
     }
 
+    /// Counts a round that met its moment.
+    pub fn count(&mut self, fault: Fault) {
+        self.played += 1;
+        *self.counts.entry(fault).or_default() += 1;
+    }
+
     /// Plays one round.
     pub async fn play(&mut self, action: Action, point: &Point, fault: Fault) {
         let stuck = self.stage.record(action).await;
         let told = format!("{action:?}, {fault:?} at {point}, {}", stuck.id.key);
-        let player = self.player(action.who()).await;
-        let met = match self.disturb(player, action, &stuck, point, fault).await {
+        let order = Order::One(action.deed(), stuck.id.clone());
+        let met = match self.disturb(&order, action, &stuck, point, fault).await {
             Disturbed::Missed => false,
             Disturbed::Ended(ended) => {
                 self.honest(action, &stuck, &ended, &told).await;
@@ -201,8 +220,7 @@ impl Rounds {
             Disturbed::Killed => true,
         };
         if met {
-            self.played += 1;
-            *self.counts.entry(fault).or_default() += 1;
+            self.count(fault);
         } else {
             self.missed.push(told.clone());
         }
@@ -210,19 +228,21 @@ impl Rounds {
         self.judge(action, &stuck, &told).await;
     }
 
-    async fn disturb(
+    /// Starts an order, and injects a fault at `point`. A lost or late call is that of `stuck`.
+    pub async fn disturb(
         &mut self,
-        mut player: Player,
+        order: &Order,
         action: Action,
         stuck: &Stuck,
         point: &Point,
         fault: Fault,
     ) -> Disturbed {
+        let mut player = self.player(action.who()).await;
         if fault == Fault::Late {
             // The call waits 3 s for the lock: too short to start the console that reads it back.
             self.player = Some((action.who(), self.player(action.who()).await));
         }
-        player.record(action.deed(), stuck).await;
+        player.record(order).await;
         let mut met = false;
         let mut locker = None;
         let mut rows = 0;
@@ -311,7 +331,7 @@ impl Rounds {
             Ended::Done => facts.effect == 1 || action == Action::LookUp,
             Ended::Refused(_) | Ended::Conflict(_) | Ended::NoPlan(_) => facts.effect == 0,
             Ended::Unknown(intent) => intent.is_some(),
-            Ended::Outcome(_) => false,
+            Ended::Outcome(_) | Ended::Applied(_) => false,
         };
         assert!(so, "{told}: it said {ended:?}, and {facts:?}");
     }
@@ -359,7 +379,7 @@ impl Rounds {
     }
 
     /// Done once, said once, nothing lost, nothing charged.
-    async fn judge(&mut self, action: Action, stuck: &Stuck, told: &str) {
+    pub async fn judge(&mut self, action: Action, stuck: &Stuck, told: &str) {
         let facts = self.stage.facts(action, stuck).await;
         assert!(facts.open.is_empty(), "{told}: {facts:?}");
         if action == Action::LookUp {
@@ -446,7 +466,7 @@ fn assert_wrapped(action: Action, points: &[Point]) {
     }
 }
 
-enum Disturbed {
+pub enum Disturbed {
     Killed,
     Ended(Ended),
     /// The moment did not come.

@@ -12,6 +12,11 @@ use crate::support::source::{Source, line_of, read, rust_files};
 const WAY: &[&str] = &[
     "crates/engine/src/worker.rs",
     "crates/engine/src/executor.rs",
+    "crates/engine/src/session.rs",
+    "crates/engine/src/group/",
+    "crates/engine/src/missed_event.rs",
+    "crates/store/src/history.rs",
+    "crates/store/src/poll/rules/one_record.rs",
     "crates/engine/src/look_up.rs",
     "crates/engine/src/ask_provider.rs",
     "crates/engine/src/calibration.rs",
@@ -41,21 +46,6 @@ const NO_STEPS: &[(&str, &str, &str)] = &[
         "crates/store/src/batch.rs",
         "next",
         "inside `receiving`, which is one step",
-    ),
-    (
-        "crates/store/src/reading.rs",
-        "pin",
-        "a box around a call that leads on",
-    ),
-    (
-        "crates/provider/src/ask.rs",
-        "pin",
-        "a box around a call that leads on",
-    ),
-    (
-        "crates/store/src/postgres.rs",
-        "pin",
-        "a box around a call that leads on",
     ),
     (
         "crates/provider/src/ask/period.rs",
@@ -99,18 +89,18 @@ const NO_STEPS: &[(&str, &str, &str)] = &[
     ),
     (
         "crates/engine/src/executor.rs",
-        "pin",
-        "a box around a call that leads on",
-    ),
-    (
-        "crates/engine/src/executor.rs",
         "run_process",
         "the team's own process; the calls that log its start and its end are steps",
     ),
     (
         "crates/engine/src/look_up.rs",
-        "add_missed_event",
-        "one read and a few GETs that only give advice; both are on the way",
+        "collect",
+        "runs calls that lead on at the same time",
+    ),
+    (
+        "crates/engine/src/group/applying.rs",
+        "pause",
+        "a wait between two reads, which are steps",
     ),
     (
         "crates/engine/src/worker.rs",
@@ -121,21 +111,6 @@ const NO_STEPS: &[(&str, &str, &str)] = &[
         "crates/engine/src/worker.rs",
         "find_for_ticket",
         "a search, which is no action",
-    ),
-    (
-        "crates/engine/src/ask_provider.rs",
-        "pin",
-        "a box around a call that leads on",
-    ),
-    (
-        "crates/engine/src/calibration.rs",
-        "pin",
-        "a box around a call that leads on",
-    ),
-    (
-        "crates/provider/src/http.rs",
-        "pin",
-        "a box around a call that leads on",
     ),
     (
         "crates/store/src/postgres.rs",
@@ -278,7 +253,8 @@ fn forgotten(source: &Source, followed: &BTreeSet<String>) -> Vec<String> {
                 .is_some_and(|(_, timed)| leads_on(code, hit.start(), timed, followed))
         };
         let variable = !head.ends_with(')');
-        let fine = name == "step"
+        // `Box::pin` is only used around calls that lead on.
+        let fine = matches!(name, "step" | "pin")
             || listed
             || timed
             || followed.contains(name)

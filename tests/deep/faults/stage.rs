@@ -1,5 +1,7 @@
 //! One database and one provider, records made for one action each, and what is true of a record afterwards.
 
+use console::effect::GroupTask;
+use console::msg::GroupMsg;
 use demo::cluster::Login;
 use demo::provider::{ChargeScript, ProviderControl};
 use guard::log::Outcome;
@@ -7,7 +9,7 @@ use serde_json::{Value, json};
 use sqlx::{AssertSqlSafe, PgConnection};
 
 use super::cast::{Action, NOTHING_FOUND, RECORD, SIBLING, Truth};
-use super::worker::{self, Deed, Seat, act};
+use super::worker::{self, Deed, Order, Seat, act};
 use crate::support::cluster::shared;
 use crate::support::scene::{Console, Scene, Stuck, by_hand, call};
 
@@ -191,6 +193,21 @@ impl Stage {
         }
         self.prepare(action, &stuck).await;
         stuck
+    }
+
+    /// Makes payments that were charged, and the order that applies one plan for all of them.
+    pub async fn group(&mut self, size: usize) -> (Vec<Stuck>, Order) {
+        let mut payments = Vec::new();
+        for _ in 0..size {
+            payments.push(self.record(Action::LookUp).await);
+        }
+        let ids = payments.iter().map(|stuck| stuck.id.clone()).collect();
+        let last = self.kim.1.run_group(GroupTask::Plan(ids)).await.pop();
+        let Some(GroupMsg::Planned(plan, gaps)) = last else {
+            panic!("no plan: {last:?}")
+        };
+        assert_eq!(plan.steps().len(), size, "{gaps:?} {plan:?}");
+        (payments, Order::Apply(plan))
     }
 
     /// Everything that has to be done before `action` can be.

@@ -4,13 +4,16 @@
 use std::env;
 
 use ::provider::{HttpProvider, Limits};
+use console::effect::GroupTask;
+use console::msg::GroupMsg;
 use demo::service::PROVIDER;
 use guard::action::Request;
 use guard::approval;
 use guard::log::Outcome;
 use guard::plan::{Refused, Words};
+use guard::saved_plan::{SavedPlan, StepResult};
 use payments::calibration::{Calibration, CalibrationReport};
-use payments::ids::{LogId, ProviderName};
+use payments::ids::{LogId, ProviderName, RecordId};
 use payments::time::Seconds;
 use serde::{Deserialize, Serialize};
 use sqlx::postgres::PgConnectOptions;
@@ -58,10 +61,10 @@ pub enum Deed {
 
 /// One order to the console.
 #[derive(Debug, Serialize, Deserialize)]
-pub struct Order {
-    pub deed: Deed,
-    pub scope: String,
-    pub key: String,
+pub enum Order {
+    One(Deed, RecordId),
+    /// Confirms a group plan and carries it out, or continues it.
+    Apply(Box<SavedPlan>),
 }
 
 /// What came of it.
@@ -75,6 +78,8 @@ pub enum Ended {
     NoPlan(String),
     /// The intent's outcome, by its word; `None`: the log has none.
     Outcome(Option<String>),
+    /// The result of each step of a group plan. There are none if the run could not start.
+    Applied(Vec<StepResult>),
 }
 
 /// A console over these addresses, as a worker has it and as the harness has it.
@@ -131,7 +136,10 @@ async fn serve(seat: Seat) {
     let mut line = String::new();
     while desk.read_line(&mut line).await.is_ok_and(|count| count > 0) {
         let order: Order = serde_json::from_str(&line).expect("an order");
-        let ended = carry_out(&mut console, &order).await;
+        let ended = match order {
+            Order::One(deed, id) => carry_out(&mut console, deed, id).await,
+            Order::Apply(plan) => apply(&mut console, *plan).await,
+        };
         let said = serde_json::to_string(&ended).expect("words");
         desk.write_all(format!("{said}\n").as_bytes())
             .await
@@ -140,8 +148,26 @@ async fn serve(seat: Seat) {
     }
 }
 
-async fn carry_out(console: &mut Console, order: &Order) -> Ended {
-    if let Deed::ReadBack(intent) = order.deed {
+async fn apply(console: &mut Console, plan: SavedPlan) -> Ended {
+    let words = Words {
+        reason: "the workers died after the charge".to_owned(),
+        ticket: "INC-2291".to_owned(),
+        phrase: plan.phrase(&console.context).shown().to_owned(),
+        ..Words::default()
+    };
+    let confirmed = plan.confirm_by_phrase(words, &console.context, engine::clock::now());
+    let task = GroupTask::Apply(Box::new(confirmed.expect("a valid plan")));
+    let mut results = Vec::new();
+    for msg in console.run_group(task).await {
+        if let GroupMsg::Batch(_, reports) = msg {
+            results.extend(reports.into_iter().map(|report| report.result));
+        }
+    }
+    Ended::Applied(results)
+}
+
+async fn carry_out(console: &mut Console, deed: Deed, id: RecordId) -> Ended {
+    if let Deed::ReadBack(intent) = deed {
         let entry = console
             .store
             .read_back(LogId(intent))
@@ -149,13 +175,12 @@ async fn carry_out(console: &mut Console, order: &Order) -> Ended {
             .expect("the database answers");
         return Ended::Outcome(entry.and_then(|entry| entry.result));
     }
-    let id = payments::ids::RecordId::new(order.scope.clone(), order.key.clone());
     let stuck = Stuck {
         id,
         order: String::new(),
         amount: 0,
     };
-    let outcome = match act(console, order.deed, &stuck).await {
+    let outcome = match act(console, deed, &stuck).await {
         Ok(outcome) => outcome,
         Err(refused) => return Ended::NoPlan(refused.to_string()),
     };

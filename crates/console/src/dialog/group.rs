@@ -10,7 +10,7 @@ use super::steps::{Phase, Steps, Wish, plan_again};
 use crate::effect::{Effect, GroupTask};
 use crate::keys::keymap::{AppCommand, Command, GuardCommand, RowCommand};
 use crate::msg::GroupMsg;
-use crate::out::{Open, Out};
+use crate::out::{MarkChange, Open, Out};
 use crate::world::World;
 use guard::action::Request;
 use guard::plan::{Phrase, Refused};
@@ -102,7 +102,8 @@ impl Group {
                 .any(|report| report.result.status == Status::AwaitingApproval)
     }
 
-    fn counts(&self) -> BTreeMap<Status, usize> {
+    /// Returns the number of steps with each result so far.
+    pub fn counts(&self) -> BTreeMap<Status, usize> {
         let mut counts = BTreeMap::new();
         for report in &self.results {
             *counts.entry(report.result.status).or_default() += 1;
@@ -302,8 +303,12 @@ impl Group {
             (GroupMsg::Failed(why), Phase::Preparing, _) => steps.refuse(plan_again(why)),
             (GroupMsg::Batch(progress, results), Phase::Acting, _) => {
                 self.progress = progress;
+                let mark = Some(MarkChange::Remove(resumed(&results)));
                 self.results.extend(results);
-                return Effect::PollNow.into();
+                return Out {
+                    mark,
+                    ..Effect::PollNow.into()
+                };
             }
             (GroupMsg::Failed(why), Phase::Acting, _) => {
                 self.failure = Some(why);
@@ -314,4 +319,18 @@ impl Group {
         }
         Out::none()
     }
+}
+
+/// Returns the payments whose step was carried out.
+fn resumed(results: &[StepReport]) -> Vec<RecordId> {
+    results
+        .iter()
+        .filter(|report| {
+            matches!(
+                report.result.status,
+                Status::Done | Status::WaitingForService
+            )
+        })
+        .map(|report| report.id.clone())
+        .collect()
 }

@@ -18,7 +18,7 @@ use crate::world::World;
 use crate::world::marks::{Mark, MarkState};
 use guard::action::{Request, resume_title};
 use guard::approval::Need;
-use guard::plan::{BulkRequest, draw};
+use guard::plan::draw;
 use payments::ids::RecordId;
 use payments::terms::HoldKind;
 use payments::time::Now;
@@ -41,7 +41,7 @@ impl Menu {
         };
         let is_listed = |request: &Request| match &self.id {
             Some(id) => *request != Request::Withdraw || was_handed_back(id),
-            None => BulkRequest::from_request(*request).is_some(),
+            None => matches!(request, Request::LookUp | Request::Resume),
         };
         Request::ALL.iter().copied().filter(is_listed).collect()
     }
@@ -57,11 +57,10 @@ impl Menu {
                 self.on_command(world, Command::Ask(*request))
             }
             (Command::Ask(request), Some(id)) => Open::Plan(request, id, Start::Confirmed).into(),
-            (Command::Ask(request), None)
-                if let Some(request) = BulkRequest::from_request(request) =>
-            {
-                Open::PlanMany(request, world.marks.targets(), Start::Confirmed).into()
+            (Command::Ask(Request::LookUp), None) => {
+                Open::LookUp(world.marks.ids(), Start::Confirmed).into()
             }
+            (Command::Ask(Request::Resume), None) => Open::Group(world.marks.ids()).into(),
             (Command::Row(RowCommand::Unmark), _) => Out {
                 mark: Some(MarkChange::Clear),
                 ..Out::none()
@@ -87,7 +86,7 @@ impl Menu {
             let changed = changed.map(|said| {
                 Line::new(
                     Role::Caution,
-                    format!(" ! {said}. Bulk actions skip these records."),
+                    format!(" ! {said}. A plan reads every record again."),
                 )
             });
             (
@@ -137,10 +136,10 @@ impl Menu {
         let (mut lines, mut off, mut off_because, mut said) = (Vec::new(), Vec::new(), None, None);
         for (place, request) in self.requests(world).into_iter().enumerate() {
             let key = label(Scope::Menu, Command::Ask(request));
-            let many = BulkRequest::from_request(request).filter(|_| self.id.is_none());
             let title = match &self.id {
                 Some(id) => decision::title(world, id, request),
-                None => many.map_or(request.title(), BulkRequest::title),
+                None if request == Request::LookUp => "Look up every marked record",
+                None => "Resume marked records",
             };
             let line = mark(place == self.at)
                 .and(Role::Key, format!("{key}  "))
@@ -182,10 +181,8 @@ impl Menu {
     fn says(&self, world: &World, request: Request, now: Now) -> Result<String, String> {
         let hold_of = |id: &RecordId| Some(world.records.get(id)?.detail.terms.hold);
         let does = match (request, &self.id) {
-            (Request::LookUp, None) => "2 per second. No charge, no change of state.",
-            (_, None) => {
-                "at most 10; the first is a trial. No new charge. Other cases are left out."
-            }
+            (Request::LookUp, None) => "no charge, no change of state.",
+            (_, None) => "one plan marks them as paid or failed. No new charge.",
             (Request::Resume, Some(id)) if let Some(step) = world.step(id, now) => {
                 resume_title(&step)
             }

@@ -7,7 +7,7 @@ use ratatui::layout::Rect;
 
 use super::form::FieldName;
 use super::group::Group;
-use super::many::Many;
+use super::look_up::GroupLookUp;
 use super::one::One;
 use super::steps::{Finished, Phase, Steps, Wish, plan_again};
 use crate::effect::{Effect, Run};
@@ -38,7 +38,7 @@ pub struct PlanDialog {
 #[derive(Debug)]
 pub enum Subject {
     One(Box<One>),
-    Many(Box<Many>),
+    LookUp(Box<GroupLookUp>),
     Group(Box<Group>),
 }
 
@@ -53,11 +53,8 @@ impl PlanDialog {
             (Phase::Reason, _) => Scope::Reason,
             (Phase::Phrase, _) => Scope::Phrase,
             (Phase::Acting, _) if self.steps.wish == Wish::Leave => Scope::Leaving,
-            (Phase::Acting, Subject::Group(_)) => Scope::Batches,
-            (Phase::Pausing | Phase::Checking | Phase::Acting, Subject::Many(_)) => Scope::Running,
-            (Phase::Preparing | Phase::Pausing | Phase::Checking | Phase::Acting, _) => {
-                Scope::Waiting
-            }
+            (Phase::Acting, Subject::Group(_) | Subject::LookUp(_)) => Scope::Batches,
+            (Phase::Preparing | Phase::Checking | Phase::Acting, _) => Scope::Waiting,
             (Phase::Result | Phase::Refused(_), _) => Scope::Result,
         }
     }
@@ -85,21 +82,16 @@ impl PlanDialog {
             .map(|_| self.steps.run)
     }
 
-    /// The plans that are not confirmed yet.
-    pub fn plans(&self) -> &[Plan] {
-        match &self.subject {
-            _ if !self.steps.is_open() => &[],
-            Subject::One(one) => one.plan.as_slice(),
-            Subject::Many(many) => many.plans(),
-            Subject::Group(_) => &[],
-        }
+    /// Returns the plan for one record, until it is confirmed.
+    pub fn open_plan(&self) -> Option<&Plan> {
+        self.one()?.plan.as_ref().filter(|_| self.steps.is_open())
     }
 
     /// Returns the confirmation phrase.
     pub fn phrase(&self) -> Option<&Phrase> {
         match &self.subject {
             Subject::One(one) => one.phrase(),
-            Subject::Many(many) => Some(many.plan.as_ref()?.phrase()),
+            Subject::LookUp(_) => None,
             Subject::Group(group) => group.phrase(),
         }
     }
@@ -109,8 +101,7 @@ impl PlanDialog {
         match &self.subject {
             _ if self.steps.phase != Phase::Acting => None,
             Subject::One(one) => Some(&one.id),
-            Subject::Many(many) => many.current().map(|entry| &entry.id),
-            Subject::Group(_) => None,
+            Subject::LookUp(_) | Subject::Group(_) => None,
         }
     }
 
@@ -119,23 +110,17 @@ impl PlanDialog {
         let is_planned = !self.steps.is_over() && self.steps.phase != Phase::Preparing;
         let changes = match &self.subject {
             Subject::One(one) => one.writes(&self.steps),
-            Subject::Many(many) => !many.entries.is_empty(),
+            Subject::LookUp(_) => false,
             Subject::Group(group) => group.phrase().is_some(),
         };
         is_planned && changes && self.steps.request != Request::LookUp
     }
 
-    /// Returns the result whose outcome is unknown. There is at most one, because nothing is sent
-    /// after it.
+    /// Returns the result for one record, if its outcome is unknown.
     fn unknown(&mut self) -> Option<&mut Finished> {
         let last = match &mut self.subject {
             Subject::One(one) => one.finished.as_mut(),
-            Subject::Many(many) => many
-                .entries
-                .iter_mut()
-                .rev()
-                .find_map(|entry| entry.end.as_mut()?.as_mut().ok()),
-            Subject::Group(_) => None,
+            Subject::LookUp(_) | Subject::Group(_) => None,
         };
         last.filter(|finished| matches!(finished.outcome, Outcome::Unknown { .. }))
     }
@@ -143,7 +128,7 @@ impl PlanDialog {
     pub fn on_command(&mut self, world: &World, command: Command, now: Now) -> Out {
         let own = match &mut self.subject {
             Subject::One(one) => one.on_command(&mut self.steps, world, command, now),
-            Subject::Many(many) => many.on_command(&mut self.steps, world, command, now),
+            Subject::LookUp(look_up) => look_up.on_command(&mut self.steps, world, command),
             Subject::Group(group) => group.on_command(&mut self.steps, world, command, now),
         };
         if let Some(out) = own {
@@ -205,7 +190,7 @@ impl PlanDialog {
         match &mut self.subject {
             _ if !goes_on => Out::none(),
             Subject::One(one) => one.next(&mut self.steps, world, now),
-            Subject::Many(many) => many.next(&mut self.steps, world, now),
+            Subject::LookUp(look_up) => look_up.start(&mut self.steps, world, now),
             Subject::Group(group) => group.next(&mut self.steps, world, now),
         }
     }
@@ -239,18 +224,12 @@ impl PlanDialog {
             (GuardMsg::Prepared(read), Phase::Preparing | Phase::Plan, Subject::One(one)) => {
                 one.prepared(steps, world, facts(read), now)
             }
-            (GuardMsg::Prepared(read), Phase::Preparing, Subject::Many(many)) => {
-                many.prepared(steps, world, facts(read), now)
-            }
             (GuardMsg::Checked(read), Phase::Checking, Subject::One(one)) => {
                 one.checked(steps, world, checked(read), now)
             }
-            (GuardMsg::Checked(read), Phase::Checking, Subject::Many(many)) => {
-                many.checked(steps, world, checked(read), now)
-            }
             (GuardMsg::Acted(acted), Phase::Acting, Subject::One(one)) => one.acted(steps, *acted),
-            (GuardMsg::Acted(acted), Phase::Acting, Subject::Many(many)) => {
-                many.acted(steps, world, *acted, now)
+            (GuardMsg::Group(msg), Phase::Acting, Subject::LookUp(look_up)) => {
+                look_up.on_answer(steps, world, msg)
             }
             (GuardMsg::Group(msg), _, Subject::Group(group)) => group.on_answer(steps, world, msg),
             (GuardMsg::ReadBack(read), ..) => {
@@ -270,14 +249,18 @@ impl PlanDialog {
     }
 
     /// Refuses a plan or request as soon as it expires on screen, without waiting for Enter.
-    fn expire(&mut self, world: &World, now: Now) {
+    pub fn expire(&mut self, world: &World, now: Now) {
         // The database's clock keeps running while the snapshot is stale.
         let over = self
             .one()
             .and_then(|one| one.second.over(world.picture.db_now(now)));
         let is_group_expired =
             self.steps.is_open() && self.group().is_some_and(|group| group.is_expired(now));
-        if is_group_expired || self.plans().iter().any(|plan| now.0 > plan.expires_at()) {
+        if is_group_expired
+            || self
+                .open_plan()
+                .is_some_and(|plan| now.0 > plan.expires_at())
+        {
             self.steps.refuse(plan_again(guard::plan::EXPIRED));
         } else if let Some(why) = over.filter(|_| self.steps.is_open()) {
             self.steps.refuse(Refused::new(
@@ -287,27 +270,15 @@ impl PlanDialog {
         }
     }
 
-    /// Handles a timer tick: expires plans and continues a run.
-    pub fn on_wake(&mut self, world: &World, now: Now) -> Out {
-        self.expire(world, now);
-        match &mut self.subject {
-            Subject::One(_) | Subject::Group(_) => Out::none(),
-            Subject::Many(many) => many.tick(&mut self.steps, world, now),
-        }
-    }
-
     /// Handles a poll. A plan is refused if its record has a new version.
     pub fn on_poll(&mut self, world: &World, now: Now) -> Out {
-        let changed = self.plans().iter().map(Plan::record).find_map(|planned| {
+        let changed = self.open_plan().map(Plan::record).and_then(|planned| {
             let seen = world
                 .picture
                 .record(&planned.id)
                 .filter(|seen| seen.version != planned.version)?;
-            let which = self
-                .one()
-                .map_or_else(|| planned.id.to_string(), |_| "The record".to_owned());
             Some(format!(
-                "{which} changed while the plan was open (version {} -> {}).",
+                "The record changed while the plan was open (version {} -> {}).",
                 planned.version.short(),
                 seen.version.short()
             ))
@@ -321,8 +292,7 @@ impl PlanDialog {
                 Out::caution(format!("{why} The plan is refused."), now)
             }
             (None, Subject::One(one)) => one.on_poll(&mut self.steps, world, now),
-            (None, Subject::Many(many)) => many.on_poll(&mut self.steps, world, now),
-            (None, Subject::Group(_)) => Out::none(),
+            (None, Subject::LookUp(_) | Subject::Group(_)) => Out::none(),
         }
     }
 
@@ -347,7 +317,7 @@ impl PlanDialog {
         }
         lines.extend(match &self.subject {
             Subject::One(one) => one.page(&self.steps, world, width, now),
-            Subject::Many(many) => many.page(&self.steps, world, width, now),
+            Subject::LookUp(look_up) => look_up.page(&self.steps, world),
             Subject::Group(group) => group.page(&self.steps, world, now),
         });
         lines
@@ -356,7 +326,7 @@ impl PlanDialog {
     pub fn view(&self, world: &World, canvas: &mut Canvas<'_>, area: Rect, now: Now) {
         let (title, frame, names) = match &self.subject {
             Subject::One(one) => one.outline(world, self.steps.request),
-            Subject::Many(many) => many.outline(),
+            Subject::LookUp(look_up) => look_up.outline(),
             Subject::Group(group) => group.outline(),
         };
         let loud = if frame == Role::Dialog {

@@ -25,8 +25,6 @@ pub enum Phase {
     /// The preview of what is sent to the approver.
     Send,
     Phrase,
-    /// The run waits before its next record.
-    Pausing,
     /// A record is being reread, right before it is armed.
     Checking,
     /// The action was sent and has no response yet.

@@ -63,6 +63,11 @@ pub(super) fn of_heard(heard: &mut GuardMsg) {
         GuardMsg::Group(GroupMsg::Requests(review)) => {
             review.requests.iter_mut().for_each(of_approval);
         }
+        GuardMsg::Group(GroupMsg::LookedUp(_, reports)) => {
+            for (facts, _) in reports.iter_mut().flat_map(|report| &mut report.result) {
+                of_facts(facts);
+            }
+        }
         // The result of a refused request quotes the approver's reason.
         GuardMsg::Group(GroupMsg::Batch(_, reports)) => {
             for report in reports

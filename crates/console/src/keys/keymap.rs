@@ -50,9 +50,7 @@ pub enum Scope {
     Phrase,
     /// The guard: waiting for a response.
     Waiting,
-    /// The marked records are being processed one by one.
-    Running,
-    /// A plan for many payments is being carried out or approved.
+    /// Many payments are being looked up, changed or approved.
     Batches,
     /// The guard: reading the result.
     Result,
@@ -103,8 +101,7 @@ impl Scope {
             Self::Answer => "Action: refusing or withdrawing a request",
             Self::Phrase => "Action: type to confirm",
             Self::Waiting => "Action: waiting",
-            Self::Running => "Marked records, one by one",
-            Self::Batches => "A plan for many payments, while it runs",
+            Self::Batches => "A plan or look-up for many payments, while it runs",
             Self::Result => "Action: result",
             Self::Acknowledge => "Acknowledging a finding",
             Self::NoDelete => "After trying to delete",

@@ -13,7 +13,7 @@ use crate::ui::widgets::rows::not_known;
 use crate::ui::{Canvas, Line};
 use crate::world::World;
 use monitor::store_error::StoreError;
-use payments::ids::{RecordId, Target};
+use payments::ids::RecordId;
 use payments::time::{Instant, Now};
 use triage::case::Case;
 use triage::others::Other;
@@ -128,8 +128,8 @@ impl State {
         }
     }
 
-    /// The records of the case at the versions that were read, when there are several.
-    pub fn several(&self, world: &World) -> Option<Vec<Target>> {
+    /// Returns the records of the case that were read, if there are several.
+    pub fn several(&self, world: &World) -> Option<Vec<RecordId>> {
         let case = &self
             .answered
             .as_ref()
@@ -141,7 +141,7 @@ impl State {
             .filter_map(|id| world.records.get(id))
             .take(MOST_RECORDS);
         Some(
-            read.map(|facts| facts.detail.record.target())
+            read.map(|facts| facts.detail.record.id.clone())
                 .collect::<Vec<_>>(),
         )
         .filter(|all| all.len() > 1)

@@ -2,7 +2,7 @@
 
 use crate::dialog::Dialog;
 use crate::dialog::group::Group;
-use crate::dialog::many::Many;
+use crate::dialog::look_up::GroupLookUp;
 use crate::dialog::menu::Menu;
 use crate::dialog::no_delete::Card;
 use crate::dialog::one::One;
@@ -19,7 +19,6 @@ use crate::screen::records;
 use crate::world::World;
 use crate::world::team::Seat;
 use guard::action::Request;
-use guard::plan::BulkRequest;
 use guard::saved_plan::PlanId;
 use payments::ids::RecordId;
 use payments::time::Now;
@@ -40,7 +39,6 @@ impl Model {
             say,
             mark,
         } = out;
-        self.last_run = self.plan().map_or(self.last_run, |plan| plan.steps.run);
         let marked = mark.and_then(|change| records::change(&mut self.world, change, now));
         self.notice = say.or(marked).or(self.notice.take());
         for more in [
@@ -186,7 +184,7 @@ impl Model {
                     && self.reading.is_none()
                     && let Some(all) = self.screens.answer.several(&self.world) =>
             {
-                return Open::PlanMany(BulkRequest::LookUp, all, start).into();
+                return Open::LookUp(all, start).into();
             }
             Open::Plan(request, ..) if let Some(why) = self.world.why_no_plan(request, now) => {
                 return Out::caution(why, now);
@@ -199,25 +197,7 @@ impl Model {
                     |run| Effect::Prepare(run, id),
                 );
             }
-            Open::PlanMany(many, targets, start) => {
-                return match (
-                    self.world.why_no_plan(many.request(), now),
-                    targets.first().map(|first| first.id.clone()),
-                ) {
-                    (Some(why), _) => Out::caution(why, now),
-                    (None, None) => Out::info(
-                        "No records are left for this action. Press Space to mark a record.",
-                        now,
-                    )
-                    .closing(),
-                    (None, Some(first)) => self.start_plan(
-                        many.request(),
-                        start,
-                        Subject::Many(Box::new(Many::new(many, targets))),
-                        |run| Effect::Prepare(run, first),
-                    ),
-                };
-            }
+            Open::LookUp(ids, start) => return self.look_up_group(ids, start, now),
             Open::Group(ids) => return self.plan_group(ids, now),
             Open::GroupApproval(plan) => return self.review_group(plan),
             Open::Approval(_, number) if let Some(plan) = self.world.group_of(number) => {
@@ -248,6 +228,21 @@ impl Model {
         Out::none()
     }
 
+    fn look_up_group(&mut self, ids: Vec<RecordId>, start: Start, now: Now) -> Out {
+        if let Some(why) = self.world.why_no_plan(Request::LookUp, now) {
+            return Out::caution(why, now);
+        }
+        if ids.is_empty() {
+            return Out::info("There are no payments to look up here.", now).closing();
+        }
+        let look_up = GroupLookUp::new(ids);
+        let mut steps = self.new_steps(Request::LookUp, start);
+        let out = look_up.open(&mut steps, &self.world, now);
+        let subject = Subject::LookUp(Box::new(look_up));
+        self.dialog = Some(Dialog::Plan(Box::new(PlanDialog { steps, subject })));
+        out
+    }
+
     fn plan_group(&mut self, ids: Vec<RecordId>, now: Now) -> Out {
         if let Some(why) = self.world.why_no_plan(Request::Resume, now) {
             return Out::caution(why, now);
@@ -276,12 +271,16 @@ impl Model {
         subject: Subject,
         first: impl FnOnce(Run) -> Effect,
     ) -> Out {
+        let steps = self.new_steps(request, start);
+        self.dialog = Some(Dialog::Plan(Box::new(PlanDialog { steps, subject })));
+        first(self.last_run).into()
+    }
+
+    fn new_steps(&mut self, request: Request, start: Start) -> Steps {
         // Remove the "Nothing was sent" notice, which would be misleading below the next plan.
         self.notice
             .take_if(|said| said.text.starts_with("Cancelled"));
-        let steps = Steps::new(self.last_run.advance(), request, start, &self.last_ticket);
-        self.dialog = Some(Dialog::Plan(Box::new(PlanDialog { steps, subject })));
-        first(self.last_run).into()
+        Steps::new(self.last_run.advance(), request, start, &self.last_ticket)
     }
 
     pub(super) fn show_no_delete(&mut self) {

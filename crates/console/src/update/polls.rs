@@ -31,7 +31,8 @@ pub fn take(
         Ok(snapshot) => snapshot,
         Err(error) => {
             world.picture.fail(generation, error, next_try, now);
-            return model.in_plan(|plan, world| plan.on_wake(world, now));
+            model.in_plan(|plan, world| plan.expire(world, now));
+            return Out::none();
         }
     };
     for pulse in [Signal::Stuck, Signal::Unknown]

@@ -98,8 +98,8 @@ impl Marks {
         self.0.is_empty()
     }
 
-    pub fn targets(&self) -> Vec<Target> {
-        self.iter().map(|mark| mark.target.clone()).collect()
+    pub fn ids(&self) -> Vec<RecordId> {
+        self.iter().map(|mark| mark.target.id.clone()).collect()
     }
 
     /// Formats the count and the total, such as `3, EUR 151.90 + JPY 1,200`.

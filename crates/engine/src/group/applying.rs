@@ -14,17 +14,19 @@ use guard::saved_plan::{
     Completion, Confirmed, Next, SavedStep, Start, Status, StepReport, StepResult,
 };
 use monitor::store_error::StoreError;
-use payments::evidence::LookupOutcome;
 use payments::ids::{LogId, PlanHash, RecordId};
 
 use super::BATCH;
-use super::canary::SatisfiedRules;
+use super::canary::{RuleCheck, SatisfiedRules};
 use crate::clock;
-use crate::executor::EvidenceStorage;
-use crate::session::{Session, Stopped};
+use crate::executor::{EvidenceStorage, FinalCheck};
+use crate::session::{Session, Stopped, is_unanswered};
 
 /// The size of the batch that contains the canary.
 const FIRST_BATCH: usize = 10;
+
+/// In a plan of up to this many payments, every change gets a separate final check.
+const SMALL_PLAN: usize = 10;
 
 /// The seconds for which a step waits after its command, which may only have asked for a webhook.
 const WAIT_AFTER_COMMAND: usize = 10;
@@ -131,8 +133,7 @@ impl<'a> Applying<'a> {
             .session
             .look_up_many(records, EvidenceStorage::Database)
             .await;
-        let is_unreachable = |answer: &crate::session::Answered| matches!(answer, Ok((_, evidence)) if matches!(evidence.outcome, LookupOutcome::Unreachable { .. }));
-        if answers.len() >= FIRST_BATCH && answers.iter().all(is_unreachable) {
+        if answers.len() >= FIRST_BATCH && answers.iter().all(is_unanswered) {
             self.halt(PROVIDER_IS_DOWN);
         }
         let mut changes = Vec::new();
@@ -216,60 +217,69 @@ impl<'a> Applying<'a> {
                     slots.push(slot);
                     together.push(armed);
                 }
-                None => {
-                    // The team's command may write its rows in several steps, so the rules cannot judge it at once.
-                    let result = if is_plain && self.plan.steps().len() > 1 {
-                        Box::pin(self.change_canary(slot.step, armed)).await
-                    } else {
-                        Box::pin(self.change_alone(slot.step, armed)).await
-                    };
-                    if result.status.stops_the_run() {
-                        self.halt(STOPPED);
-                    } else if result.status != Status::Skipped {
-                        self.verified.insert(&slot.step.step);
-                    }
-                    slot.result = Some(result);
-                }
+                None => Box::pin(self.change_canary(slot, armed)).await,
             }
         }
         if self.halted.is_some() {
             return;
         }
-        let outcomes = self.session.store.act_on_many(together).await;
-        self.verify(slots, outcomes, completion).await;
+        let check = if self.plan.steps().len() <= SMALL_PLAN {
+            FinalCheck::Separate
+        } else {
+            FinalCheck::StoredLookUp
+        };
+        self.execute(slots, together, check).await;
     }
 
-    /// Makes one change, and checks that it violates no rule that the record satisfied before.
-    async fn change_canary(&self, step: &SavedStep, armed: Armed) -> StepResult {
-        let satisfied = SatisfiedRules::read(self.session, &step.id).await;
-        let result = Box::pin(self.change_alone(step, armed)).await;
-        if result.status != Status::Done {
-            return result;
-        }
-        let violation = satisfied.new_violation(self.session, &step.id).await;
-        violation.map_or(result, |why| StepResult::new(Status::Contradicted, why))
-    }
-
-    /// Makes one change after one more check with the provider, and reads it back.
-    async fn change_alone(&self, step: &SavedStep, armed: Armed) -> StepResult {
-        let (outcome, _) = self
-            .session
-            .executor()
-            .execute(armed, EvidenceStorage::Database)
+    /// Makes one change alone, and checks that it violates no rule that the record satisfied before.
+    async fn change_canary(&mut self, slot: &mut Slot<'a>, armed: Armed) {
+        let step = slot.step;
+        let has_command = promised_command(&step.promises).is_some();
+        // The team's command may write its rows in several steps, so the rules cannot judge it at once.
+        let satisfied = if has_command || self.plan.steps().len() == 1 {
+            None
+        } else {
+            Some(SatisfiedRules::read(self.session, &step.id).await)
+        };
+        self.execute(vec![&mut *slot], vec![armed], FinalCheck::Separate)
             .await;
-        if let Some(failed) = StepResult::unless_done(self.settled(outcome).await) {
-            return failed;
+        let Some(result) = &mut slot.result else {
+            return;
+        };
+        if has_command {
+            self.wait_for_service(step, result).await;
         }
-        let mut result = completion(step, self.session.read(&step.id).await);
-        let waits = promised_command(&step.promises).map_or(0, |_| WAIT_AFTER_COMMAND);
-        for _ in 0..waits {
+        if let Some(satisfied) = satisfied.filter(|_| result.status == Status::Done) {
+            match satisfied.check_again(self.session, &step.id).await {
+                RuleCheck::Passed => {}
+                RuleCheck::Violated(why) => *result = StepResult::new(Status::Contradicted, why),
+                // The next payment of this kind becomes the canary.
+                RuleCheck::Interrupted => return,
+            }
+        }
+        if result.status.stops_the_run() {
+            self.halt(STOPPED);
+        } else if result.status != Status::Skipped {
+            self.verified.insert(&step.step);
+        }
+    }
+
+    /// Gives the service a few seconds to finish a payment after its command has run.
+    async fn wait_for_service(&self, step: &SavedStep, result: &mut StepResult) {
+        for _ in 0..WAIT_AFTER_COMMAND {
             if result.status != Status::WaitingForService {
                 break;
             }
             clock::pause(Duration::from_secs(1)).await;
-            result = completion(step, self.session.read(&step.id).await);
+            *result = completion(step, self.session.read(&step.id).await);
         }
-        result
+    }
+
+    /// Makes changes, and reads them back.
+    async fn execute(&self, slots: Vec<&mut Slot<'a>>, changes: Vec<Armed>, check: FinalCheck) {
+        let results = self.session.execute(changes, check).await;
+        let outcomes = results.into_iter().map(|(outcome, _)| outcome).collect();
+        Box::pin(self.verify(slots, outcomes, completion)).await;
     }
 
     /// Reads back the records of the calls that the database reported as done.

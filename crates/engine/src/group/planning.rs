@@ -6,7 +6,7 @@ use payments::ids::RecordId;
 
 use crate::clock;
 use crate::executor::EvidenceStorage;
-use crate::session::Session;
+use crate::session::{Answered, Session};
 
 /// The number of payments that are looked up together, and share the provider's lists.
 const AT_ONCE: usize = 500;
@@ -37,27 +37,29 @@ impl<'a> Planning<'a> {
 
     /// Uses smaller batches, so that a progress bar moves sooner. The provider's lists are shared less.
     #[must_use]
-    pub fn in_small_batches(self) -> Self {
-        Self {
-            at_once: super::BATCH,
-            ..self
-        }
+    pub fn in_batches_of(self, at_once: usize) -> Self {
+        Self { at_once, ..self }
     }
 
-    /// Looks up the next payments. Returns their number, or `None` if none were left.
-    pub async fn next_batch(&mut self) -> Option<usize> {
+    /// Looks up the next payments. Returns the result for each, or `None` if none were left.
+    pub async fn next_batch(&mut self) -> Option<Vec<(RecordId, Answered)>> {
         let ids = self.ids.get(self.done..)?.chunks(self.at_once).next()?;
         let context = &self.session.context;
         let mut records = Vec::new();
+        let mut results = Vec::with_capacity(ids.len());
         for (id, read) in ids.iter().zip(self.session.read_many(ids).await) {
             match read {
                 Ok(facts) => records.push(facts),
-                Err(why) => self.gaps.push(format!("{id} was left out. {why}")),
+                Err(why) => {
+                    self.gaps.push(format!("{id} was left out. {why}"));
+                    results.push((id.clone(), Err(why)));
+                }
             }
         }
         let answers = Box::pin(self.session.look_up_many(records.clone(), self.storage)).await;
         for (before, answer) in records.into_iter().zip(answers) {
             let id = &before.detail.record.id;
+            results.push((id.clone(), answer.clone()));
             self.proposals.push(match answer {
                 Ok((facts, evidence)) => {
                     if matches!(evidence.outcome, LookupOutcome::Unreachable { .. }) {
@@ -75,7 +77,13 @@ impl<'a> Planning<'a> {
             });
         }
         self.done += ids.len();
-        Some(ids.len())
+        Some(results)
+    }
+
+    /// Returns the proposal for a payment that the operator has named, and the gaps. Unlike a step of
+    /// [`Self::finish`], it may let the service retry.
+    pub fn finish_single(mut self) -> (Option<Proposal>, Vec<String>) {
+        (self.proposals.pop(), self.gaps)
     }
 
     /// Returns the proposals, of which only those that cannot charge are planned, and the gaps.

@@ -156,17 +156,6 @@ impl Plan {
         if now.0 > self.expires_at || now.0 < self.made_at {
             return Err(Refused::new(super::EXPIRED, AGAIN));
         }
-        self.unchanged(facts, context, now)
-    }
-
-    /// Runs the same checks except for the plan's age, because a batch that started in time may
-    /// outlast its plans.
-    pub(super) fn unchanged(
-        &self,
-        facts: &RecordFacts,
-        context: &Context,
-        now: Now,
-    ) -> Result<(), Refused> {
         match &facts.environment {
             Some(name) if *name != context.environment.name => {
                 return Err(Refused::new(

@@ -5,11 +5,11 @@ mod approval;
 #[cfg(test)]
 mod approval_hand_back_result;
 #[cfg(test)]
-mod bulk;
-#[cfg(test)]
 mod chain;
 #[cfg(test)]
 mod completion;
+#[cfg(test)]
+mod group_plan;
 #[cfg(test)]
 mod plan;
 #[cfg(test)]

@@ -102,7 +102,8 @@ pub(crate) async fn call_many(
 ) -> Vec<Result<Answered, Failed>> {
     let count = calls.len();
     let mut answers = Vec::with_capacity(count);
-    if line.pooling == Pooling::Transaction {
+    // A single call has no message to share, so it is sent with a bound parameter.
+    if count == 1 || line.pooling == Pooling::Transaction {
         for (function, order) in calls {
             let answer = call(store, line, &function, order).await;
             let has_failed = answer.is_err();

@@ -1,8 +1,8 @@
-//! Runs the guarded calls of many records in a few round trips.
+//! Runs the guarded calls of one or more records in a few round trips. Every change is sent here.
 //!
-//! Each record gets the same log rows, locks and checks as when it is sent alone, in transactions
-//! of its own. Only the messages are shared.
+//! Each record gets its own log rows, locks, checks and transactions. Only the messages are shared.
 
+use guard::action::Change;
 use guard::approval::ApprovalAction;
 use guard::log::Outcome;
 use guard::plan::{Armed, Command};
@@ -27,11 +27,9 @@ struct LookUp<'a> {
 }
 
 impl PgStore {
-    /// Marks payments as paid, failed or reversed, and returns the outcomes in the same order.
+    /// Carries out armed changes, and returns the outcomes in the same order.
     pub async fn act_on_many(&self, all: Vec<Armed>) -> Vec<Outcome> {
-        if !all.iter().all(|armed| armed.change().can_be_batched()) {
-            let why =
-                "A batch can only mark payments as paid, failed or reversed. Nothing was sent.";
+        if let Some(why) = why_not_sent(&all) {
             return vec![
                 Outcome::Refused {
                     why: why.to_owned()
@@ -42,7 +40,7 @@ impl PgStore {
         let calls = all
             .iter()
             .map(|armed| (format!("do_{}", armed.change().word()), armed.order()));
-        self.carry_out_many(calls.collect()).await
+        self.carry_out(calls.collect()).await
     }
 
     /// Makes or decides several requests for approval, and returns the outcomes in the same order.
@@ -50,7 +48,7 @@ impl PgStore {
         let calls = all
             .iter()
             .map(|one| (function_of(one).to_owned(), one.order()));
-        self.carry_out_many(calls.collect()).await
+        self.carry_out(calls.collect()).await
     }
 
     /// Stores the results of look-ups. Returns for each whether it was stored, or why not.
@@ -96,7 +94,7 @@ impl PgStore {
     }
 
     /// Logs all intents, and then makes the calls whose intent was logged.
-    async fn carry_out_many(&self, calls: Vec<(String, &Command)>) -> Vec<Outcome> {
+    pub(super) async fn carry_out(&self, calls: Vec<(String, &Command)>) -> Vec<Outcome> {
         if calls.is_empty() {
             return Vec::new();
         }
@@ -115,6 +113,9 @@ impl PgStore {
             .iter()
             .map(|(_, order)| ("do_intent".to_owned(), json!(order)));
         let logged = call_many(self, &mut line, intents.collect()).await;
+        let mut is_lost = logged
+            .iter()
+            .any(|answer| matches!(answer, Err(Failed::Lost(_))));
         let mut begun = Vec::new();
         let mut changes = Vec::new();
         for ((function, order), answer) in calls.into_iter().zip(logged) {
@@ -130,10 +131,19 @@ impl PgStore {
             );
             begun.push(follows);
         }
-        let mut answers = call_many(self, &mut line, changes).await.into_iter();
+        let answers = if is_lost {
+            // A change that is sent on a broken connection would have an unknown outcome.
+            let why = "The connection was lost before the change was sent.";
+            changes
+                .iter()
+                .map(|_| Err(Failed::Nothing(why.to_owned())))
+                .collect()
+        } else {
+            call_many(self, &mut line, changes).await
+        };
+        let mut answers = answers.into_iter();
         let mut outcomes = Vec::with_capacity(begun.len());
         let mut open = Vec::new();
-        let mut is_lost = false;
         for follows in begun {
             outcomes.push(match follows {
                 Ok(follows) => {
@@ -147,7 +157,6 @@ impl PgStore {
                 Err(outcome) => outcome,
             });
         }
-        self.note_write();
         if is_lost {
             for follows in &open {
                 self.note_cut_off(follows.order);
@@ -158,6 +167,22 @@ impl PgStore {
             }
             line.close().await;
         }
+        self.note_write();
         outcomes
+    }
+}
+
+/// Returns the reason why these changes must not be sent as one batch.
+fn why_not_sent(all: &[Armed]) -> Option<&'static str> {
+    match all {
+        // A look-up is stored as evidence, and a withdrawal is sent as an approval action.
+        [only] => matches!(only.change(), Change::LookUp | Change::Withdraw { .. })
+            .then_some("This action does not change the database. Nothing was sent."),
+        several => several
+            .iter()
+            .any(|armed| !armed.change().can_be_batched())
+            .then_some(
+                "A batch can only mark payments as paid, failed or reversed. Nothing was sent.",
+            ),
     }
 }

@@ -13,8 +13,10 @@ use payments::time::Now;
 pub fn change(world: &mut World, change: MarkChange, now: Now) -> Option<Notice> {
     let id = match change {
         MarkChange::Toggle(id) => id,
-        MarkChange::Remove(id) => {
-            world.marks.remove(&id);
+        MarkChange::Remove(ids) => {
+            for id in &ids {
+                world.marks.remove(id);
+            }
             return None;
         }
         MarkChange::Clear => {
