@@ -37,6 +37,7 @@ mod live;
 mod metrics;
 mod responses;
 
+pub use live::MOST_FINDINGS;
 pub(super) use live::summary_json;
 pub use metrics::declared_metrics;
 

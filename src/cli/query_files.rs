@@ -10,7 +10,7 @@ use config::text_of;
 use mapping::own_rules::{QueryFile, Replacement};
 
 /// The most files that the folder may have.
-const MOST_FILES: usize = 500;
+pub const MOST_FILES: usize = 500;
 
 /// The deepest file is `MAPPING/rules/NAME.sql`.
 const DEEPEST: usize = 3;

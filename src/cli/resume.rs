@@ -22,6 +22,8 @@ use payments::ids::OrderId;
 use payments::time::Seconds;
 use pgconnect::Variable;
 
+pub use plan_files::KEPT_FOR;
+
 pub(super) use report::{ADOPT, ADOPT_EXPLAINED};
 
 #[derive(Debug, Clone, PartialEq, Eq, Args)]

@@ -29,6 +29,8 @@ use find::Refused;
 use gather::Search;
 use pgconnect::Variable;
 
+pub use find::MOST_ORDERS;
+
 /// Prints the verdict for an evidence bundle, without a database or a provider.
 pub fn from_bundle(
     args: &TriageArgs,

@@ -14,7 +14,7 @@ pub use transcript::Transcript;
 pub use writer::{CannotRecord, FilmFile, FilmWriter};
 
 /// The largest file that is read into memory.
-const LARGEST: u64 = 256 * 1024 * 1024;
+pub const LARGEST: u64 = 256 * 1024 * 1024;
 
 /// The contents of a recording.
 #[derive(Debug, Default, Clone, PartialEq, Eq)]

@@ -25,7 +25,7 @@ use ratatui::layout::{Position, Rect};
 static ENTERED: AtomicBool = AtomicBool::new(false);
 
 /// The largest text that is put on the clipboard: terminals cut or ignore longer ones without a word.
-const COPY_LIMIT: usize = 8 * 1024;
+pub const COPY_LIMIT: usize = 8 * 1024;
 
 /// The terminal while the console uses it. Dropping this restores the terminal.
 pub struct Screen {

@@ -1,407 +1,277 @@
-//! Generates `docs/limits.md`. Most limits are private constants, so their values are read from the source.
+//! Generates `docs/limits.md` from the constants that set the limits.
 
-use std::time::Duration;
+use std::fmt::Debug;
 
 use regex::Regex;
 
-use super::pages::{generated, page, root, table};
-use Unit::{Count, Size, Time};
+use super::pages::{generated, page, table};
 
-#[derive(Clone, Copy)]
-enum Unit {
-    Count,
-    /// Seconds.
-    Time,
-    /// Bytes.
-    Size,
-}
+/// The description of a limit, and its formatted value.
+type Limit = (&'static str, String);
 
-/// The description of a limit, its unit, and the file and name of its constant.
-type Limit = (&'static str, Unit, &'static str, &'static str);
-
-const GROUPS: &[(&str, &[Limit])] = &[
-    (
-        "The console",
-        &[
-            (
-                "Records that can be marked for one action.",
-                Count,
-                "crates/console/src/world/marks.rs",
-                "MOST",
-            ),
-            (
-                "Records that `L` looks up at once without asking first.",
-                Count,
-                "crates/console/src/out.rs",
-                "AT_ONCE",
-            ),
-            (
-                "Records whose look-ups are kept in memory when they cannot be stored.",
-                Count,
-                "crates/console/src/world.rs",
-                "LOOKED_UP",
-            ),
-            (
-                "Look-ups kept in memory for each of those records.",
-                Count,
-                "crates/console/src/world.rs",
-                "LOOK_UPS",
-            ),
-            (
-                "Opened records kept in memory.",
-                Count,
-                "crates/console/src/world.rs",
-                "KEPT",
-            ),
-            (
-                "Characters of a reason that is typed in the console.",
-                Count,
-                "crates/console/src/dialog/form.rs",
-                "LONG",
-            ),
-            (
-                "Text that `y` copies to the clipboard.",
-                Size,
-                "src/shell/terminal.rs",
-                "COPY_LIMIT",
-            ),
-            (
-                "A recording that `unstuck replay` plays.",
-                Size,
-                "src/shell/film.rs",
-                "LARGEST",
-            ),
-            (
-                "Time between two runs of the command in `[changes]`.",
-                Time,
-                "crates/engine/src/changes.rs",
-                "RUN_EVERY",
-            ),
-            (
-                "Timeout of that command.",
-                Time,
-                "crates/engine/src/changes.rs",
-                "TIMEOUT",
-            ),
-            (
-                "Changes that are kept from its output.",
-                Count,
-                "crates/engine/src/changes.rs",
-                "MOST_CHANGES",
-            ),
-        ],
-    ),
-    (
-        "Lists, rules and records",
-        &[
-            (
-                "Rows of `unstuck list` and `unstuck resume --all`. With more, the command \
+fn fixed_limits() -> Vec<(&'static str, Vec<Limit>)> {
+    vec![
+        (
+            "The console",
+            vec![
+                (
+                    "Records that can be marked for one action.",
+                    count(console::world::marks::MOST_MARKS),
+                ),
+                (
+                    "Records that `L` looks up at once without asking first.",
+                    count(console::out::AT_ONCE),
+                ),
+                (
+                    "Records whose look-ups are kept in memory when they cannot be stored.",
+                    count(console::world::MOST_LOOKED_UP_RECORDS),
+                ),
+                (
+                    "Look-ups kept in memory for each of those records.",
+                    count(console::world::MOST_LOOK_UPS),
+                ),
+                (
+                    "Opened records kept in memory.",
+                    count(console::world::MOST_OPENED_RECORDS),
+                ),
+                (
+                    "Characters of a reason that is typed in the console.",
+                    count(console::dialog::form::LONGEST_REASON),
+                ),
+                (
+                    "Text that `y` copies to the clipboard.",
+                    bytes(unstuck::shell::terminal::COPY_LIMIT),
+                ),
+                (
+                    "A recording that `unstuck replay` plays.",
+                    bytes(unstuck::shell::film::LARGEST),
+                ),
+                (
+                    "Time between two runs of the command in `[changes]`.",
+                    seconds(engine::changes::RUN_EVERY.as_secs()),
+                ),
+                (
+                    "Timeout of that command.",
+                    seconds(engine::changes::TIMEOUT.as_secs()),
+                ),
+                (
+                    "Changes that are kept from its output.",
+                    count(engine::changes::MOST_CHANGES),
+                ),
+            ],
+        ),
+        (
+            "Lists, rules and records",
+            vec![
+                (
+                    "Rows of `unstuck list` and `unstuck resume --all`. With more, the command \
                  exits with 3.",
-                Count,
-                "crates/monitor/src/backlog.rs",
-                "MOST_ROWS",
-            ),
-            (
-                "Violations that are read for one rule. More are shown as `10000+`.",
-                Count,
-                "crates/payments/src/rule.rs",
-                "MOST_BREACHES",
-            ),
-            (
-                "Other payments of an order that are read. An order with this many is never \
+                    count(monitor::backlog::MOST_ROWS),
+                ),
+                (
+                    "Violations that are read for one rule. More are shown as `10000+`.",
+                    count(payments::rule::MOST_BREACHES),
+                ),
+                (
+                    "Other payments of an order that are read. An order with this many is never \
                  released for retry, unless it may be paid several times.",
-                Count,
-                "crates/payments/src/record.rs",
-                "MOST_SIBLINGS",
-            ),
-            (
-                "Stored look-ups that are read for one record.",
-                Count,
-                "crates/store/src/record_facts.rs",
-                "EVIDENCE",
-            ),
-            (
-                "Lines of a record's timeline, newest first.",
-                Count,
-                "crates/store/src/record_facts.rs",
-                "TIMELINE",
-            ),
-            (
-                "Decisions and retry requests that a poll reads, open ones first.",
-                Count,
-                "crates/guard/src/approval/decision.rs",
-                "MOST_DECISIONS",
-            ),
-            (
-                "Lag of a standby above which its data is not treated as current.",
-                Time,
-                "crates/store/src/poll/doubt.rs",
-                "LATE",
-            ),
-            (
-                "Tokens in one SQL text of a mapping or of your own rule.",
-                Count,
-                "crates/mapping/src/gate.rs",
-                "MOST_WORDS",
-            ),
-        ],
-    ),
-    (
-        "Actions",
-        &[
-            (
-                "Payments in one look-up with `L`.",
-                Count,
-                "crates/console/src/dialog/look_up.rs",
-                "MOST_LOOK_UPS",
-            ),
-            (
-                "Payments in a plan that gives each a separate final check.",
-                Count,
-                "crates/engine/src/group/applying.rs",
-                "SMALL_PLAN",
-            ),
-            (
-                "Payments in one plan.",
-                Count,
-                "crates/guard/src/saved_plan.rs",
-                "MOST_STEPS",
-            ),
-            (
-                "Payments in one batch of a plan.",
-                Count,
-                "crates/engine/src/group.rs",
-                "BATCH",
-            ),
-            (
-                "Actions that one incident report covers.",
-                Count,
-                "crates/store/src/history.rs",
-                "MOST_ACTIONS",
-            ),
-            (
-                "Wait for the rows to agree after `command` of `[finish]`.",
-                Time,
-                "crates/engine/src/group/applying.rs",
-                "WAIT_AFTER_COMMAND",
-            ),
-            (
-                "Time for which plan files are kept.",
-                Time,
-                "src/cli/resume/plan_files.rs",
-                "KEPT_FOR",
-            ),
-            (
-                "The longest `command_timeout`.",
-                Time,
-                "crates/mapping/src/file/application.rs",
-                "LONGEST_TIMEOUT",
-            ),
-            (
-                "The lease that is assumed for `locked_at` without `lease`.",
-                Time,
-                "crates/mapping/src/relation.rs",
-                "ASSUMED_LEASE_SECONDS",
-            ),
-        ],
-    ),
-    (
-        "Live reconciliation",
-        &[
-            (
-                "Time after which a round starts no further step. The next round continues.",
-                Time,
-                "crates/engine/src/live.rs",
-                "ROUND_TIME",
-            ),
-            (
-                "Pages of one listing, after which it is given up.",
-                Count,
-                "crates/engine/src/live/steps.rs",
-                "MOST_PAGES",
-            ),
-            (
-                "Pages that are read of the list of disputes at Square or Razorpay, also in a look-up.",
-                Count,
-                "crates/provider/src/ask/account_list.rs",
-                "MOST_PAGES",
-            ),
-            (
-                "Difference between this machine's clock and the database's.",
-                Time,
-                "crates/engine/src/live/databases.rs",
-                "MOST_SKEW",
-            ),
-            (
-                "Charges that disagree or are not final, above which no more are listed.",
-                Count,
-                "crates/payments/src/live/state.rs",
-                "MOST_TRACKED",
-            ),
-            (
-                "Age below which a charge without a payment is not a finding.",
-                Time,
-                "crates/payments/src/live/tracked.rs",
-                "GRACE",
-            ),
-            (
-                "Findings of one provider in `check --json`. `findings --json` lists all.",
-                Count,
-                "src/cli/check/live.rs",
-                "MOST_FINDINGS",
-            ),
-        ],
-    ),
-    (
-        "Support",
-        &[
-            (
-                "Records of one case that are read in full and looked up.",
-                Count,
-                "crates/engine/src/inquiry.rs",
-                "MOST_KEYS",
-            ),
-            (
-                "Orders of one customer that are answered together.",
-                Count,
-                "src/cli/triage/find.rs",
-                "MOST_ORDERS",
-            ),
-            (
-                "Candidates that are listed for one search term.",
-                Count,
-                "crates/triage/src/candidates.rs",
-                "MOST_CANDIDATES",
-            ),
-            (
-                "Rows of one table in a case. The answer says when there are more.",
-                Count,
-                "crates/store/src/case.rs",
-                "ROWS",
-            ),
-            (
-                "Other customers with the same cause.",
-                Count,
-                "crates/triage/src/others.rs",
-                "MOST_OTHERS",
-            ),
-            (
-                "An evidence bundle.",
-                Size,
-                "crates/triage/src/bundle.rs",
-                "LARGEST",
-            ),
-            (
-                "Rows of one table in a bundle.",
-                Count,
-                "crates/triage/src/case/file.rs",
-                "MOST_ROWS",
-            ),
-        ],
-    ),
-    (
-        "Files and other input",
-        &[
-            (
-                "A configuration, adapter, rule or theme file.",
-                Size,
-                "crates/config/src/source.rs",
-                "LONGEST",
-            ),
-            (
-                "Timeout of `password_command`.",
-                Time,
-                "crates/pgconnect/src/command.rs",
-                "PATIENCE",
-            ),
-            (
-                "One line of an access log.",
-                Size,
-                "crates/responses/src/split.rs",
-                "LONGEST_LINE",
-            ),
-            (
-                "History that is read from an access log. The last five minutes are always \
+                    count(payments::record::MOST_SIBLINGS),
+                ),
+                (
+                    "Stored look-ups that are read for one record.",
+                    count(store::MOST_LOOK_UPS),
+                ),
+                (
+                    "Lines of a record's timeline, newest first.",
+                    count(store::MOST_TIMELINE_EVENTS),
+                ),
+                (
+                    "Decisions and retry requests that a poll reads, open ones first.",
+                    count(guard::approval::MOST_DECISIONS),
+                ),
+                (
+                    "Lag of a standby above which its data is not treated as current.",
+                    seconds(store::MOST_REPLICA_LAG.0),
+                ),
+                (
+                    "Tokens in one SQL text of a mapping or of your own rule.",
+                    count(mapping::gate::MOST_WORDS),
+                ),
+            ],
+        ),
+        (
+            "Actions",
+            vec![
+                (
+                    "Payments in one look-up with `L`.",
+                    count(console::dialog::look_up::MOST_LOOK_UPS),
+                ),
+                (
+                    "Payments in a plan that gives each a separate final check.",
+                    count(engine::group::SMALL_PLAN),
+                ),
+                (
+                    "Payments in one plan.",
+                    count(guard::saved_plan::MOST_STEPS),
+                ),
+                (
+                    "Payments in one batch of a plan.",
+                    count(engine::group::BATCH),
+                ),
+                (
+                    "Actions that one incident report covers.",
+                    count(store::MOST_ACTIONS),
+                ),
+                (
+                    "Wait for the rows to agree after `command` of `[finish]`.",
+                    seconds(engine::group::WAIT_AFTER_COMMAND),
+                ),
+                (
+                    "Time for which plan files are kept.",
+                    seconds(unstuck::cli::resume::KEPT_FOR.0),
+                ),
+                (
+                    "The longest `command_timeout`.",
+                    seconds(mapping::file::LONGEST_TIMEOUT.0),
+                ),
+                (
+                    "The lease that is assumed for `locked_at` without `lease`.",
+                    seconds(mapping::ASSUMED_LEASE_SECONDS),
+                ),
+            ],
+        ),
+        (
+            "Live reconciliation",
+            vec![
+                (
+                    "Time after which a round starts no further step. The next round continues.",
+                    seconds(engine::live::ROUND_TIME.as_secs()),
+                ),
+                (
+                    "Pages of one listing, after which it is given up.",
+                    count(engine::live::MOST_PAGES),
+                ),
+                (
+                    "Pages that are read of the list of disputes at Square or Razorpay, also in a look-up.",
+                    count(provider::MOST_PAGES),
+                ),
+                (
+                    "Difference between this machine's clock and the database's.",
+                    seconds(engine::live::MOST_SKEW.0),
+                ),
+                (
+                    "Charges that disagree or are not final, above which no more are listed.",
+                    count(payments::live::MOST_TRACKED),
+                ),
+                (
+                    "Age below which a charge without a payment is not a finding.",
+                    seconds(payments::live::GRACE.0),
+                ),
+                (
+                    "Findings of one provider in `check --json`. `findings --json` lists all.",
+                    count(unstuck::cli::check::MOST_FINDINGS),
+                ),
+            ],
+        ),
+        (
+            "Support",
+            vec![
+                (
+                    "Records of one case that are read in full and looked up.",
+                    count(engine::inquiry::MOST_KEYS),
+                ),
+                (
+                    "Orders of one customer that are answered together.",
+                    count(unstuck::cli::triage::MOST_ORDERS),
+                ),
+                (
+                    "Candidates that are listed for one search term.",
+                    count(triage::candidates::MOST_CANDIDATES),
+                ),
+                (
+                    "Rows of one table in a case. The answer says when there are more.",
+                    count(store::MOST_CASE_ROWS),
+                ),
+                (
+                    "Other customers with the same cause.",
+                    count(triage::others::MOST_OTHERS),
+                ),
+                ("An evidence bundle.", bytes(triage::bundle::LARGEST)),
+                (
+                    "Rows of one table in a bundle.",
+                    count(triage::case::file::MOST_ROWS),
+                ),
+            ],
+        ),
+        (
+            "Files and other input",
+            vec![
+                (
+                    "A configuration, adapter, rule or theme file.",
+                    bytes(config::LARGEST_FILE),
+                ),
+                (
+                    "Timeout of `password_command`.",
+                    seconds(pgconnect::PASSWORD_COMMAND_TIMEOUT.as_secs()),
+                ),
+                (
+                    "One line of an access log.",
+                    bytes(responses::split::LONGEST_LINE),
+                ),
+                (
+                    "History that is read from an access log. The last five minutes are always \
                  read in full.",
-                Size,
-                "crates/responses/src/follow/seek.rs",
-                "HISTORY",
-            ),
-            (
-                "Rotated log files that are open at once.",
-                Count,
-                "crates/responses/src/follow.rs",
-                "MOST_ROTATED",
-            ),
-            (
-                "A response of Prometheus.",
-                Size,
-                "crates/responses/src/prometheus.rs",
-                "LARGEST_BODY",
-            ),
-            (
-                "Files in the folder of `--queries`.",
-                Count,
-                "src/cli/query_files.rs",
-                "MOST_FILES",
-            ),
-            (
-                "A settlement report, before and after unpacking.",
-                Size,
-                "crates/settlement/src/source.rs",
-                "LARGEST_FILE",
-            ),
-            (
-                "A workbook after unpacking.",
-                Size,
-                "crates/settlement/src/source/workbook.rs",
-                "LARGEST_WORKBOOK",
-            ),
-            (
-                "Columns that are read from a workbook.",
-                Count,
-                "crates/settlement/src/source/workbook.rs",
-                "MOST_COLUMNS",
-            ),
-            (
-                "Lines of a settlement report.",
-                Count,
-                "crates/settlement/src/source.rs",
-                "MOST_LINES",
-            ),
-            (
-                "Rows above its header row.",
-                Count,
-                "crates/settlement/src/table.rs",
-                "MOST_ABOVE",
-            ),
-            (
-                "Characters of an id or an order in it.",
-                Count,
-                "crates/settlement/src/ids.rs",
-                "LONGEST_ID",
-            ),
-            (
-                "One line of a settlement report.",
-                Size,
-                "crates/settlement/src/source.rs",
-                "LONGEST",
-            ),
-            (
-                "Timeout for comparing a settlement report.",
-                Time,
-                "crates/store/src/settlement.rs",
-                "PATIENCE",
-            ),
-            (
-                "Tables that `unstuck init` examines closely.",
-                Count,
-                "crates/discover/src/read.rs",
-                "CLOSELY",
-            ),
-        ],
-    ),
-];
+                    bytes(responses::follow::HISTORY),
+                ),
+                (
+                    "Rotated log files that are open at once.",
+                    count(responses::follow::MOST_ROTATED),
+                ),
+                (
+                    "A response of Prometheus.",
+                    bytes(responses::prometheus::LARGEST_BODY),
+                ),
+                (
+                    "Files in the folder of `--queries`.",
+                    count(unstuck::cli::query_files::MOST_FILES),
+                ),
+                (
+                    "A settlement report, before and after unpacking.",
+                    bytes(settlement::LARGEST_FILE),
+                ),
+                (
+                    "A workbook after unpacking.",
+                    bytes(settlement::LARGEST_WORKBOOK),
+                ),
+                (
+                    "Columns that are read from a workbook.",
+                    count(settlement::MOST_COLUMNS),
+                ),
+                (
+                    "Lines of a settlement report.",
+                    count(settlement::MOST_LINES),
+                ),
+                ("Rows above its header row.", count(settlement::MOST_ABOVE)),
+                (
+                    "Characters of an id or an order in it.",
+                    count(settlement::LONGEST_ID),
+                ),
+                (
+                    "One line of a settlement report.",
+                    bytes(settlement::LONGEST_RECORD),
+                ),
+                (
+                    "Timeout for comparing a settlement report.",
+                    seconds(store::settlement::LOAD_TIMEOUT.as_secs()),
+                ),
+                (
+                    "Tables that `unstuck init` examines closely.",
+                    count(discover::MOST_SAMPLED_TABLES),
+                ),
+            ],
+        ),
+    ]
+}
 
 /// The description of each column of `unstuck.limits` that has a default.
 const IN_DATABASE: &[(&str, &str)] = &[
@@ -444,59 +314,47 @@ const IN_DATABASE: &[(&str, &str)] = &[
     ),
 ];
 
-/// Returns the value of a constant that is a product of numbers, such as `Seconds(2 * 86_400)`.
-fn constant(file: &str, name: &str) -> u64 {
-    let code = std::fs::read_to_string(root().join(file)).unwrap_or_default();
-    let definition = format!(r"const {name}: \w+ = (?:([\w:]+)\()?([\d_ *]+)\)?;");
-    let found = Regex::new(&definition)
-        .unwrap()
-        .captures(&code)
-        .unwrap_or_else(|| {
-            panic!("{file} has no constant {name}. Correct its entry in tests/docs/limits.rs")
-        });
-    let factor = |text: &str| text.trim().replace('_', "").parse::<u64>().unwrap();
-    let product: u64 = found[2].split('*').map(factor).product();
-    match found.get(1).map(|constructor| constructor.as_str()) {
-        None | Some("Seconds" | "Duration::from_secs") => product,
-        Some("Duration::from_mins") => product * 60,
-        Some(other) => panic!("{file}: the unit of {other} in {name} is not known"),
+fn count(value: impl TryInto<u64, Error: Debug>) -> String {
+    let value: u64 = value.try_into().unwrap();
+    if value < 1_000 {
+        value.to_string()
+    } else {
+        format!("{},{:03}", count(value / 1_000), value % 1_000)
     }
 }
 
-fn format_value(value: u64, unit: Unit) -> String {
-    let scales: &[(u64, &str)] = match unit {
-        Count if value >= 1_000 => {
-            return format!("{},{:03}", format_value(value / 1_000, unit), value % 1_000);
-        }
-        Count => return value.to_string(),
-        Time => &[(3_600, "h"), (60, "min"), (1, "s")],
-        Size => &[(1 << 20, "MiB"), (1 << 10, "KiB"), (1, "bytes")],
-    };
-    let (scale, name) = scales
-        .iter()
-        .find(|(scale, _)| value.is_multiple_of(*scale))
-        .unwrap();
-    format!("{} {name}", value / scale)
+fn seconds(value: impl TryInto<u64, Error: Debug>) -> String {
+    let units = [(3_600, "h"), (60, "min"), (1, "s")];
+    in_largest_unit(value.try_into().unwrap(), &units)
+}
+
+fn bytes(value: impl TryInto<u64, Error: Debug>) -> String {
+    let units = [(1 << 20, "MiB"), (1 << 10, "KiB"), (1, "bytes")];
+    in_largest_unit(value.try_into().unwrap(), &units)
+}
+
+fn in_largest_unit(value: u64, units: &[(u64, &str)]) -> String {
+    let unit = units.iter().find(|(size, _)| value.is_multiple_of(*size));
+    let (size, name) = unit.unwrap();
+    format!("{} {name}", value / size)
 }
 
 fn provider_limits() -> String {
     let limits = provider::Limits::default();
-    let time = |duration: Duration| format_value(duration.as_secs(), Time);
-    let number = |value: usize, unit| format_value(value.try_into().unwrap(), unit);
     let rows = [
-        ("Timeout of one request.", time(limits.request)),
+        ("Timeout of one request.", seconds(limits.request.as_secs())),
         (
             "Timeout of one look-up with all its requests.",
-            time(limits.whole),
+            seconds(limits.whole.as_secs()),
         ),
-        ("The body of one response.", number(limits.body, Size)),
+        ("The body of one response.", bytes(limits.body)),
         (
             "Pages of one list, for each record that it covers.",
-            number(limits.pages, Count),
+            count(limits.pages),
         ),
         (
             "Requests in one second, unless the adapter or `requests_per_second` sets another rate.",
-            number(limits.per_second, Count),
+            count(limits.per_second),
         ),
     ];
     table(
@@ -532,13 +390,11 @@ fn database_limits() -> String {
 
 #[test]
 fn the_page_of_limits_is_current() {
-    let row = |&(limit, unit, file, name): &Limit| {
-        [limit.to_owned(), format_value(constant(file, name), unit)]
-    };
-    let groups = GROUPS.iter().map(|(title, limits)| {
+    let row = |(limit, value): Limit| [limit.to_owned(), value];
+    let groups = fixed_limits().into_iter().map(|(title, limits)| {
         format!(
             "## {title}\n\n{}",
-            table(["limit", "value"], limits.iter().map(row))
+            table(["limit", "value"], limits.into_iter().map(row))
         )
     });
     let name = "docs/limits.md";

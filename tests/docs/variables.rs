@@ -3,11 +3,11 @@
 use std::cell::RefCell;
 use std::collections::BTreeSet;
 
+use config::ConfigInputs;
+use config::settings::{DATABASE_URL, Settings};
 use regex::Regex;
 use unstuck::cli::args::Common;
-use unstuck::cli::config::{self, ConfigInputs};
 use unstuck::cli::install::INSTALL_URL;
-use unstuck::cli::settings::{DATABASE_URL, Settings};
 
 use super::pages::{code_words, generated, page, pages, table};
 
@@ -44,7 +44,7 @@ fn read_by_settings(address: &str) -> BTreeSet<String> {
         system: empty.path(),
     };
     let config = config::load(None, &inputs).unwrap();
-    Settings::resolve(&Common::default(), config, &variable).unwrap();
+    Settings::resolve(&Common::default().overrides(), config, &variable).unwrap();
     names.take()
 }
 

@@ -43,7 +43,10 @@ fn key(format: KeyFormat, configuration: &str) -> String {
 async fn the_keys_never_change() {
     assert_eq!(
         [KeyFormat::V1, KeyFormat::V2].map(|format| key(format, CONFIGURATION)),
-        ["8d4e0b67cdbb6a8d2e1a06988f6539863e7a14d0e67e8217af483aa402d0b882", "GOLD2"]
+        [
+            "8d4e0b67cdbb6a8d2e1a06988f6539863e7a14d0e67e8217af483aa402d0b882",
+            "GOLD2"
+        ]
     );
 }
 

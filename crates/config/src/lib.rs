@@ -34,7 +34,7 @@ use provider::Adapter;
 use engine::responses::ResponsesConfig;
 
 pub use environments::is_a_name as is_environment_name;
-pub use source::{ConfigInputs, find, load, text_of};
+pub use source::{ConfigInputs, LARGEST_FILE, find, load, text_of};
 
 /// The parsed configuration.
 #[derive(Debug, Clone, Default)]

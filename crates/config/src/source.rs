@@ -8,7 +8,7 @@ use std::time::Duration;
 use super::{Config, ConfigError, read};
 use pgconnect::Variable;
 
-const LONGEST: u64 = 256 * 1024;
+pub const LARGEST_FILE: u64 = 256 * 1024;
 
 /// The timeout for reading a file, which matters when it is a pipe.
 const PATIENCE: Duration = Duration::from_secs(10);
@@ -83,8 +83,10 @@ pub fn text_of(path: &Path) -> Result<String, ConfigError> {
     let ((done, read), file) = (std::sync::mpsc::channel(), path.to_owned());
     std::thread::spawn(move || {
         let mut bytes = Vec::new();
-        let whole = File::open(file)
-            .and_then(|file| file.take(LONGEST.saturating_add(1)).read_to_end(&mut bytes));
+        let whole = File::open(file).and_then(|file| {
+            file.take(LARGEST_FILE.saturating_add(1))
+                .read_to_end(&mut bytes)
+        });
         done.send(whole.map(|_| bytes)).ok();
     });
     let late = format!(
@@ -95,7 +97,7 @@ pub fn text_of(path: &Path) -> Result<String, ConfigError> {
         .recv_timeout(PATIENCE)
         .unwrap_or(Err(std::io::Error::other(late)))
         .map_err(failed)?;
-    if u64::try_from(bytes.len()).is_ok_and(|length| length > LONGEST) {
+    if u64::try_from(bytes.len()).is_ok_and(|length| length > LARGEST_FILE) {
         return Err(ConfigError::TooLarge(path.to_owned()));
     }
     String::from_utf8(bytes).map_err(|error| {

@@ -66,7 +66,7 @@ pub enum Start {
 }
 
 /// Up to this many records are looked up without confirmation.
-const AT_ONCE: usize = 25;
+pub const AT_ONCE: usize = 25;
 
 impl Out {
     pub fn none() -> Self {

@@ -40,15 +40,15 @@ use picture::{Freshness, LatestPoll};
 use team::Team;
 
 /// The maximum number of records kept in full. The oldest reads are dropped first.
-const KEPT: usize = 500;
+pub const MOST_OPENED_RECORDS: usize = 500;
 
 /// The time for which a record that is no longer listed is kept, unless a record or dialog is open.
 const ENDED_KEPT: Seconds = Seconds(60);
 
 /// The limits for look-ups kept in memory: the number of records, and the look-ups for each. The
 /// second equals the limit for stored look-ups.
-const LOOKED_UP: usize = 1_000;
-const LOOK_UPS: usize = 50;
+pub const MOST_LOOKED_UP_RECORDS: usize = 1_000;
+pub const MOST_LOOK_UPS: usize = 50;
 
 /// Whether the console may make changes.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -337,15 +337,15 @@ impl World {
         if !newer_is_kept {
             self.records.insert(id, facts.clone());
         }
-        drop_oldest(&mut self.records, KEPT, |facts| facts.at);
+        drop_oldest(&mut self.records, MOST_OPENED_RECORDS, |facts| facts.at);
     }
 
     /// Keeps a look-up that the database did not store.
     pub fn keep_for_session(&mut self, id: RecordId, evidence: Evidence) {
         let own = self.session_evidence.entry(id).or_default();
         own.push(evidence);
-        own.drain(..own.len().saturating_sub(LOOK_UPS));
-        drop_oldest(&mut self.session_evidence, LOOKED_UP, |own| {
+        own.drain(..own.len().saturating_sub(MOST_LOOK_UPS));
+        drop_oldest(&mut self.session_evidence, MOST_LOOKED_UP_RECORDS, |own| {
             own.last().map(|last| last.started_at)
         });
     }

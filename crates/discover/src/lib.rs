@@ -50,6 +50,7 @@ pub use learn::{FoundCharge, Learned, PaidPayment, PaidSample};
 pub use methods::{Methods, STRIPE};
 pub use order::Order;
 pub use proposal::{Entry, Proposal, Relation};
+pub use read::MOST_SAMPLED_TABLES;
 pub use related::{Related, UnpaidOrders};
 pub use sample::Orders;
 

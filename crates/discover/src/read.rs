@@ -19,7 +19,7 @@ const NAMES: &str = include_str!("names.sql");
 const TABLES: &str = include_str!("tables.sql");
 
 /// How many tables are read closely.
-const CLOSELY: usize = 150;
+pub const MOST_SAMPLED_TABLES: usize = 150;
 
 /// How many foreign keys are followed from those tables: to the order, and on to its event or customer.
 const HOPS: usize = 2;
@@ -91,7 +91,7 @@ pub(super) async fn everything(reading: &mut Reading) -> Result<Discovery, Store
     outlines.sort_by_cached_key(|outline| std::cmp::Reverse(outline.promise()));
     let ids = outlines
         .iter()
-        .take(CLOSELY)
+        .take(MOST_SAMPLED_TABLES)
         .map(|outline| outline.id.to_string())
         .collect();
     let mut tables: Vec<Table> = reading.own(TABLES, &[Given::Texts(ids)]).await?;
@@ -126,7 +126,7 @@ fn missing_parents(tables: &[Table], outlines: &[Outline]) -> Vec<String> {
     outlines
         .iter()
         .filter(|outline| wanted.contains(outline.written.as_str()))
-        .take(CLOSELY)
+        .take(MOST_SAMPLED_TABLES)
         .map(|outline| outline.id.to_string())
         .collect()
 }

@@ -14,10 +14,10 @@ use super::clock;
 use monitor::snapshot::{ChangeEvent, Snapshot};
 use payments::answer::Answer;
 
-const RUN_EVERY: Duration = Duration::from_secs(30);
-const TIMEOUT: Duration = Duration::from_secs(10);
+pub const RUN_EVERY: Duration = Duration::from_secs(30);
+pub const TIMEOUT: Duration = Duration::from_secs(10);
 const MOST_BYTES: u32 = 1 << 20;
-const MOST_CHANGES: usize = 200;
+pub const MOST_CHANGES: usize = 200;
 const LONGEST_DESCRIPTION: usize = 200;
 
 /// A failure of the `[changes]` command. Each message is printed after the command's name.

@@ -9,9 +9,9 @@ mod approving;
 mod canary;
 mod planning;
 
-pub use applying::Applying;
+pub use applying::{Applying, SMALL_PLAN, WAIT_AFTER_COMMAND};
 pub use approving::Approving;
 pub use planning::Planning;
 
 /// The number of payments that are changed or approved together.
-const BATCH: usize = 100;
+pub const BATCH: usize = 100;

@@ -14,6 +14,7 @@ use futures_util::future::select_all;
 use tokio::sync::watch;
 
 use super::clock;
+pub use databases::MOST_SKEW;
 use databases::{Databases, SlowDatabases};
 use feed::Published;
 pub use feed::{Feed, FeedWatcher, Subscription};
@@ -24,6 +25,7 @@ use payments::live::{
 use payments::policy::Policy;
 use payments::time::{self, Instant, Seconds};
 use provider::HttpProvider;
+pub use steps::MOST_PAGES;
 use steps::{FIRST_STRETCH, LONGEST_STRETCH, Worker};
 use storage::Storage;
 pub use storage::storage_key;
@@ -36,7 +38,7 @@ mod storage;
 
 /// The time limit of one reconciliation round. Work that has not started by then is left for the
 /// next round.
-const ROUND_TIME: Duration = Duration::from_secs(45);
+pub const ROUND_TIME: Duration = Duration::from_secs(45);
 
 /// The shorter reconciliation interval that the console uses while the provider has a charge newer
 /// than [`BUSY_FOR`].

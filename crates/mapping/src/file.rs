@@ -10,6 +10,8 @@ use declared::Section;
 
 use super::{Mapping, Planning, Relation};
 
+pub use application::LONGEST_TIMEOUT;
+
 /// Reads every schema. `file` is the name that messages give the configuration.
 pub fn read(file: &str, section: Section<'_>) -> Vec<Mapping> {
     let named = section.named_sections().into_iter();

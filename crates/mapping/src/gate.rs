@@ -60,7 +60,7 @@ pub struct Refused {
 }
 
 /// Longer texts would need more stack to take apart than a thread has. So would deeper ones.
-const MOST_WORDS: usize = 2_000;
+pub const MOST_WORDS: usize = 2_000;
 const DEEPEST: usize = 12;
 
 /// Words of change that no read needs, not even as a name.

@@ -39,6 +39,7 @@ use triage::case::OrderPaid;
 pub use catalog::{WriteSupport, columns_of};
 use finish::Finish;
 pub use indexes::{Index, missing_indexes};
+pub use relation::ASSUMED_LEASE_SECONDS;
 pub use schema::Schema;
 pub use schema::resolve;
 

@@ -29,7 +29,7 @@ pub(super) const POINTS: &[(&str, &str)] = &[
 ];
 
 /// How long a lock counts as live for actions where the mapping has `locked_at` and no `lease`.
-const ASSUMED_LEASE_SECONDS: u64 = 900;
+pub const ASSUMED_LEASE_SECONDS: u64 = 900;
 
 const NO_TIME: &str = "NULL::timestamptz";
 

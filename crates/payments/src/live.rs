@@ -22,6 +22,6 @@ pub use key::{KeyFormat, key_text};
 pub use open_payments::{OpenPayments, SetAside};
 pub use round::{ListedCharge, Purpose, Round, Step, Stretch};
 pub use rows::{Matches, PaymentRow, RowGroup, RowMatch, RowState, Tie, is_offline};
-pub use state::{Backlog, Phase, Problem, Scope, State};
+pub use state::{Backlog, MOST_TRACKED, Phase, Problem, Scope, State};
 pub use summary::{Status, Summary, UnfinishedWindow, is_live_rule, rule_reports};
-pub use tracked::ChargeId;
+pub use tracked::{ChargeId, GRACE};

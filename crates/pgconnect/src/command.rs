@@ -7,7 +7,7 @@ use secrecy::SecretString;
 use tokio::process::Command;
 
 /// Cloud tools take seconds to start, and more to renew a login.
-const PATIENCE: Duration = Duration::from_secs(30);
+pub const PASSWORD_COMMAND_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The characters that only a shell understands.
 const SHELL: &[char] = &[
@@ -50,7 +50,7 @@ impl PasswordCommand {
             .args(&self.arguments)
             .stdin(Stdio::null())
             .kill_on_drop(true);
-        let ran = match tokio::time::timeout(PATIENCE, command.output()).await {
+        let ran = match tokio::time::timeout(PASSWORD_COMMAND_TIMEOUT, command.output()).await {
             Ok(Ok(ran)) => ran,
             Ok(Err(why)) => {
                 return Err(format!(
@@ -61,7 +61,7 @@ impl PasswordCommand {
             Err(_) => {
                 return Err(format!(
                     "password_command was stopped because it took more than {} s",
-                    PATIENCE.as_secs()
+                    PASSWORD_COMMAND_TIMEOUT.as_secs()
                 ));
             }
         };

@@ -20,7 +20,7 @@ use std::time::Duration;
 
 use secrecy::{ExposeSecret as _, SecretString};
 
-pub use command::PasswordCommand;
+pub use command::{PASSWORD_COMMAND_TIMEOUT, PasswordCommand};
 pub use login::{Session, open};
 
 use encryption::Encryption;

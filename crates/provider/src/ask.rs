@@ -36,6 +36,7 @@ use super::template::{Id, NotAsked};
 use super::window::{Span, Spans};
 
 use account_list::AccountLists;
+pub use account_list::MOST_PAGES;
 pub use listing::{Changes, ChargeList, Pages};
 pub use together::AT_ONCE;
 use together::{Lists, OnRateLimit};

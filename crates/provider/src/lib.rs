@@ -46,7 +46,7 @@ mod window;
 
 pub use adapter::{Adapter, TakesNoUser};
 pub use address::check as check_address;
-pub use ask::{Changes, ChargeList, Pages};
+pub use ask::{Changes, ChargeList, MOST_PAGES, Pages};
 pub use calibrate::ExpectedMode;
 pub use file::read as read_adapter;
 pub use get_only::Limits;

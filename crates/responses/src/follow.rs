@@ -15,6 +15,8 @@ use crate::{Counts, HOUR};
 use cursor::Cursor;
 use rotated::Compression;
 
+pub use seek::HISTORY;
+
 /// How long the path may be missing between the rename of a log and the creation of the next.
 const ROTATION_GAP: Seconds = Seconds(5);
 
@@ -22,7 +24,7 @@ const ROTATION_GAP: Seconds = Seconds(5);
 const KEEP_RENAMED: Seconds = Seconds(300);
 
 /// The most rotated files that are open at once.
-const MOST_ROTATED: usize = 16;
+pub const MOST_ROTATED: usize = 16;
 
 /// Why a file gives no counts. The text follows the name of the log.
 #[derive(Debug, thiserror::Error)]

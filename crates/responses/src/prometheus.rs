@@ -16,7 +16,7 @@ use crate::{Counts, HOUR};
 pub use address::{Address, AddressError, PlainHttp};
 
 /// The largest response that is read. It holds an hour of about 5,000 series.
-const LARGEST_BODY: usize = 8 * 1024 * 1024;
+pub const LARGEST_BODY: usize = 8 * 1024 * 1024;
 
 /// The meaning of a query's values.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, strum::EnumString)]

@@ -9,7 +9,7 @@ use super::error::BadReport;
 const KEPT_DIGITS: usize = 15;
 
 /// The longest id that the database stores, in characters.
-const LONGEST_ID: usize = 500;
+pub const LONGEST_ID: usize = 500;
 
 /// A whole digit is 0 by chance once in ten times. These many zeros, with no other digit in their
 /// place, count as rounding: in all id columns together, and in one column alone.

@@ -16,3 +16,7 @@ mod source;
 mod sums;
 mod table;
 pub mod time;
+
+pub use ids::LONGEST_ID;
+pub use source::{LARGEST_FILE, LARGEST_WORKBOOK, LONGEST_RECORD, MOST_COLUMNS, MOST_LINES};
+pub use table::MOST_ABOVE;

@@ -14,14 +14,16 @@ use super::error::BadReport;
 use super::format::Format;
 use super::options::Options;
 
+pub use workbook::{LARGEST_WORKBOOK, MOST_COLUMNS};
+
 /// The largest file, in bytes, before and after unpacking.
-const LARGEST_FILE: u64 = 1024 * 1024 * 1024;
+pub const LARGEST_FILE: u64 = 1024 * 1024 * 1024;
 
 /// The most lines of a file.
-const MOST_LINES: u64 = 2_000_000;
+pub const MOST_LINES: u64 = 2_000_000;
 
 /// The longest record, in bytes. Real records are a hundred times shorter.
-const LONGEST: usize = 64 * 1024;
+pub const LONGEST_RECORD: usize = 64 * 1024;
 
 const GZIP: &[u8] = b"\x1f\x8b";
 const ZIP: &[u8] = b"PK\x03\x04";

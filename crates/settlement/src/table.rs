@@ -8,7 +8,7 @@ use super::options::Options;
 use super::source::{self, End, Record};
 
 /// The most records that may come before the header row.
-pub(super) const MOST_ABOVE: usize = 50;
+pub const MOST_ABOVE: usize = 50;
 
 /// Passes every record below the header row to `each`, except empty ones and repeated headers.
 pub(super) fn read(

@@ -20,7 +20,7 @@ use triage::case::{Case, NearbyOrder};
 use triage::verdict::report_evidence;
 
 /// How many rows of one source are read. What has more is said to be cut.
-const ROWS: i64 = 500;
+pub const MOST_CASE_ROWS: i64 = 500;
 
 /// How many keys' evidence is read: an order with more has other troubles, and is said to be cut.
 const KEYS: usize = 25;
@@ -47,7 +47,10 @@ impl PgStore {
             );
             Ok(case)
         };
-        let rows = bound.request(Question::Case, &self.known_of(id).operation(id, ROWS));
+        let rows = bound.request(
+            Question::Case,
+            &self.known_of(id).operation(id, MOST_CASE_ROWS),
+        );
         let ahead = Ahead::new(
             rows.into_iter().chain([doubt::request(&bound)]),
             Then::Continue,
@@ -109,7 +112,7 @@ impl PgStore {
 async fn read(asking: &mut Asking<'_>, id: &RecordId, known: &Known) -> Result<Case, StoreError> {
     let mut case = sorted(
         asking
-            .ask(Question::Case, &known.operation(id, ROWS))
+            .ask(Question::Case, &known.operation(id, MOST_CASE_ROWS))
             .await?,
     );
     (case.now, case.order_paid) = (
@@ -184,8 +187,10 @@ fn whole<T: DeserializeOwned>(
     cut: &mut Vec<String>,
 ) -> Option<Vec<T>> {
     let (source, rows) = source?;
-    if rows.len() >= usize::try_from(ROWS).unwrap_or(usize::MAX) {
-        cut.push(format!("only the latest {ROWS} rows of {source} were read"));
+    if rows.len() >= usize::try_from(MOST_CASE_ROWS).unwrap_or(usize::MAX) {
+        cut.push(format!(
+            "only the latest {MOST_CASE_ROWS} rows of {source} were read"
+        ));
     }
     let mut read = Vec::with_capacity(rows.len());
     for mut row in rows {

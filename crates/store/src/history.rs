@@ -18,7 +18,7 @@ use crate::rows;
 use mapping::question::Question;
 
 /// The number of actions that one report can cover.
-const MOST_ACTIONS: usize = 100_000;
+pub const MOST_ACTIONS: usize = 100_000;
 
 /// The number of changes that are read for a report, newest first.
 const MOST_CHANGES: i64 = 10_000;

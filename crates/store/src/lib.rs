@@ -38,6 +38,11 @@ mod search;
 pub mod settlement;
 pub mod version;
 
+pub use case::MOST_CASE_ROWS;
+pub use history::MOST_ACTIONS;
+pub use poll::MOST_REPLICA_LAG;
+pub use record_facts::{MOST_LOOK_UPS, MOST_TIMELINE_EVENTS};
+
 /// The text of a checked statement, for the server.
 fn vouched(checked: &Checked) -> SqlStr {
     trusted(checked.shared_sql())

@@ -34,6 +34,8 @@ use payments::time::Seconds;
 use rates::RatesBook;
 use rules::RuleBook;
 
+pub use doubt::MOST_REPLICA_LAG;
+
 /// How often the slower panels are asked.
 const SLOW: Duration = Duration::from_secs(5);
 

@@ -21,10 +21,10 @@ use payments::record::RecordDetail;
 use payments::terms::{Finisher, HoldKind, OperationTerms, PaymentWrite, RecordWrite, Writes};
 
 /// How many look-ups of one record are read: enough for two that must agree, and their history.
-const EVIDENCE: i64 = 50;
+pub const MOST_LOOK_UPS: i64 = 50;
 
 /// How many lines of a timeline are read, the latest.
-const TIMELINE: i64 = 500;
+pub const MOST_TIMELINE_EVENTS: i64 = 500;
 
 /// The number of a record's requests for approval, and of its decisions, that are read.
 const APPROVALS: i64 = 200;
@@ -220,10 +220,13 @@ impl Wanted<'_> {
         let [scope, key, _, order] = self.known.operation(self.id, 1);
         [
             bound.request(Question::Record, &[scope, key, order]),
-            bound.request(Question::Evidence, &Given::record(self.id, EVIDENCE)),
+            bound.request(Question::Evidence, &Given::record(self.id, MOST_LOOK_UPS)),
             bound.request(Question::Approvals, &self.history()),
             bound.request(Question::Requests, &self.history()),
-            bound.request(Question::Timeline, &self.known.operation(self.id, TIMELINE)),
+            bound.request(
+                Question::Timeline,
+                &self.known.operation(self.id, MOST_TIMELINE_EVENTS),
+            ),
         ]
         .into_iter()
         .flatten()
@@ -239,7 +242,7 @@ impl Wanted<'_> {
         };
         // Evidence that cannot be read is not "no evidence": that would let a plan go on without it.
         let evidence: Vec<Evidence> = asking
-            .any(Question::Evidence, &Given::record(self.id, EVIDENCE))
+            .any(Question::Evidence, &Given::record(self.id, MOST_LOOK_UPS))
             .await?;
         let approvals: Vec<ApprovalRequest> =
             readable(asking.any(Question::Approvals, &self.history()).await)?;
@@ -247,7 +250,10 @@ impl Wanted<'_> {
             readable(asking.any(Question::Requests, &self.history()).await)?;
         let at = asking.reading.now;
         let timeline = asking
-            .panel(Question::Timeline, &self.known.operation(self.id, TIMELINE))
+            .panel(
+                Question::Timeline,
+                &self.known.operation(self.id, MOST_TIMELINE_EVENTS),
+            )
             .await;
         Ok(Some(RecordFacts {
             detail,

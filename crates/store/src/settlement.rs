@@ -21,14 +21,14 @@ use payments::settlement::{BreakKind, Report};
 use pgconnect::Session;
 
 /// How long a batch, or the comparison of a whole report, may take: a million lines are more than a click.
-const PATIENCE: Duration = Duration::from_mins(10);
+pub const LOAD_TIMEOUT: Duration = Duration::from_mins(10);
 
 impl PgStore {
     /// Returns the same store with timeouts that are long enough for a large report.
     #[must_use]
     pub fn for_reports(self) -> Self {
         Self::new(StoreOptions {
-            act_within: PATIENCE,
+            act_within: LOAD_TIMEOUT,
             ..self.options
         })
     }

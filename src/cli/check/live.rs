@@ -9,7 +9,7 @@ use payments::live::{Finding, SetAside, Status, Summary};
 use payments::time::{self, Instant};
 
 /// The most findings that one JSON object lists for a provider.
-const MOST_FINDINGS: usize = 200;
+pub const MOST_FINDINGS: usize = 200;
 
 /// These metrics follow the others, each without `unstuck_` before its name.
 pub(super) const METRICS: [(&str, &str); 5] = [

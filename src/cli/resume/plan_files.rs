@@ -12,7 +12,7 @@ use payments::time::{self, Now, Seconds};
 use pgconnect::Variable;
 
 /// How long files are kept. A request for approval keeps its plan in use for up to a day after the plan expired.
-const KEPT_FOR: Seconds = Seconds(2 * 86_400);
+pub const KEPT_FOR: Seconds = Seconds(2 * 86_400);
 
 #[derive(Debug, thiserror::Error)]
 pub enum FilesError {

@@ -10,7 +10,7 @@ use triage::candidates::{Candidate, MOST_CANDIDATES, Matched};
 use triage::search_term::SearchTerms;
 
 /// The most orders of one customer that one verdict covers.
-const MOST_ORDERS: usize = 10;
+pub const MOST_ORDERS: usize = 10;
 
 /// The reason why a search produced no case.
 #[derive(Debug, Clone, PartialEq, Eq)]

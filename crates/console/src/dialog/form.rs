@@ -7,8 +7,8 @@ use crate::ui::{Line, Role};
 use guard::plan::{Refused, Words, letters};
 use payments::policy::Context;
 
-/// The maximum length in characters of a reason or phrase (`LONG`) and of other fields (`SHORT`).
-const LONG: usize = 200;
+/// The maximum length in characters of a reason or phrase (`LONGEST_REASON`) and of other fields (`SHORT`).
+pub const LONGEST_REASON: usize = 200;
 const SHORT: usize = 40;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -58,7 +58,7 @@ impl Form {
         );
         self.typed
             .entry(name)
-            .or_insert_with(|| Field::new(if is_long { LONG } else { SHORT }))
+            .or_insert_with(|| Field::new(if is_long { LONGEST_REASON } else { SHORT }))
     }
 
     pub fn set(&mut self, name: FieldName, text: &str) {
@@ -143,7 +143,7 @@ impl Form {
                 lines.push(Line::new(
                     Role::Dim,
                     format!(
-                        "   {letters} letters (at least {least} needed); {count}/{LONG} \
+                        "   {letters} letters (at least {least} needed); {count}/{LONGEST_REASON} \
                      characters"
                     ),
                 ));

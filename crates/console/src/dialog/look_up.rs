@@ -18,7 +18,7 @@ use payments::time::Now;
 mod view;
 
 /// The maximum number of payments in one run. The console has to keep each record to show its result.
-const MOST_LOOK_UPS: usize = 400;
+pub const MOST_LOOK_UPS: usize = 400;
 
 #[derive(Debug)]
 pub struct GroupLookUp {

@@ -10,7 +10,7 @@ use payments::money::{Money, Totals};
 use payments::record::Record;
 
 /// The maximum number of marks, which is about as many as a person can review.
-pub const MOST: usize = 25;
+pub const MOST_MARKS: usize = 25;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Mark {
@@ -61,7 +61,7 @@ impl Marks {
                 Toggled::Unmarked
             };
         }
-        if self.0.len() >= MOST {
+        if self.0.len() >= MOST_MARKS {
             return Toggled::Full;
         }
         self.0.push(Mark {

@@ -26,10 +26,10 @@ use crate::session::{Session, Stopped, is_unanswered};
 const FIRST_BATCH: usize = 10;
 
 /// In a plan of up to this many payments, every change gets a separate final check.
-const SMALL_PLAN: usize = 10;
+pub const SMALL_PLAN: usize = 10;
 
 /// The seconds for which a step waits after its command, which may only have asked for a webhook.
-const WAIT_AFTER_COMMAND: usize = 10;
+pub const WAIT_AFTER_COMMAND: usize = 10;
 
 const STOPPED: &str = "An earlier step did not end as planned, so the run stopped.";
 const PROVIDER_IS_DOWN: &str =

@@ -29,7 +29,7 @@ const CHARGES_AT_ONCE: usize = 600;
 
 /// The largest accepted difference between the local clock and the database's clock. Charges are
 /// selected by local time, while rows are dated by the database.
-const MOST_SKEW: Seconds = Seconds(60);
+pub const MOST_SKEW: Seconds = Seconds(60);
 
 #[derive(Debug, thiserror::Error)]
 enum Failure {

@@ -35,7 +35,7 @@ const SLICES_AT_ONCE: usize = 9;
 
 /// The maximum number of pages of charges that are fetched for one time window. A longer list
 /// counts as a failure.
-const MOST_PAGES: usize = 300;
+pub const MOST_PAGES: usize = 300;
 
 /// Sends the provider requests and database queries of one reconciliation round.
 pub struct Worker<'w> {

@@ -9,7 +9,7 @@ use crate::finish::{Piece, pieces};
 const DEFAULT_TIMEOUT: Seconds = Seconds(30);
 
 /// A decision lasts at most this long, so a command must not run longer.
-const LONGEST_TIMEOUT: Seconds = Seconds(900);
+pub const LONGEST_TIMEOUT: Seconds = Seconds(900);
 
 const COMMAND_FORM: &str = "`command` must be a list that begins with the program, such as [\"./mark-paid\", \
  \"{order}\", \"{ref}\"]. The program's name cannot contain a placeholder";

@@ -28,7 +28,7 @@ use crate::time::{Instant, Seconds};
 const VERSION: u32 = 1;
 
 /// With more charges than this that disagree or are not final, no more are listed.
-pub(super) const MOST_TRACKED: usize = 20_000;
+pub const MOST_TRACKED: usize = 20_000;
 
 /// How early a round may start. Cron is never exactly on time, and a run must not be skipped for
 /// being a second early.

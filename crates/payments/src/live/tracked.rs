@@ -10,7 +10,7 @@ use crate::money::Money;
 use crate::time::{Instant, Seconds, age};
 
 /// A charge this young may not have been recorded yet.
-const GRACE: Seconds = Seconds(30);
+pub const GRACE: Seconds = Seconds(30);
 
 /// The longest time before a tracked charge is fetched again.
 const LONGEST_PAUSE: Seconds = Seconds(6 * 3_600);

@@ -18,7 +18,7 @@ use super::together::Key;
 use super::{Asking, Expectation};
 
 /// The most pages that are read, because an operator is waiting for the result.
-const MOST_PAGES: usize = 10;
+pub const MOST_PAGES: usize = 10;
 
 pub(super) type AccountLists = Mutex<BTreeMap<Key, Arc<AccountList>>>;
 

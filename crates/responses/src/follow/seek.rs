@@ -15,7 +15,7 @@ use crate::split::Splitter;
 const PROBE: u64 = 64 * 1024;
 
 /// The most bytes that are read for the charts. The last five minutes are read whatever their size.
-const HISTORY: u64 = 64 * 1024 * 1024;
+pub const HISTORY: u64 = 64 * 1024 * 1024;
 
 /// How far lines may be out of order. Some servers log a request with the time when it began.
 const DISORDER: Seconds = Seconds(120);

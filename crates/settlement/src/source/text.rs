@@ -8,7 +8,9 @@ use std::io::{BufRead, BufReader, Bytes, Read};
 use encoding_rs::{Encoding, UTF_16BE, UTF_16LE, WINDOWS_1252};
 use encoding_rs_io::DecodeReaderBytesBuilder;
 
-use super::{Decoding, EachRecord, End, LARGEST_FILE, LONGEST, Record, clean, refuse_other_files};
+use super::{
+    Decoding, EachRecord, End, LARGEST_FILE, LONGEST_RECORD, Record, clean, refuse_other_files,
+};
 use crate::error::BadReport;
 use crate::format::Format;
 use crate::options::Options;
@@ -133,7 +135,7 @@ impl<R: BufRead> Records<R> {
         let mut field = Vec::new();
         let mut state = State::Start;
         let mut opened_at = self.line;
-        for length in 0..=LONGEST {
+        for length in 0..=LONGEST_RECORD {
             let Some(byte) = self.next_byte()? else {
                 if state == State::Quoted {
                     return Err(open_quote(opened_at));
@@ -173,8 +175,9 @@ impl<R: BufRead> Records<R> {
         Err(if state == State::Quoted {
             open_quote(opened_at)
         } else {
-            let why =
-                format!("the line is longer than {LONGEST} bytes. Check that this is the report");
+            let why = format!(
+                "the line is longer than {LONGEST_RECORD} bytes. Check that this is the report"
+            );
             BadReport::at_line(record.line, why)
         })
     }

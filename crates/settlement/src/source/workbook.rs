@@ -13,10 +13,10 @@ use crate::format::Format;
 use crate::table::MOST_ABOVE;
 
 /// The largest workbook after unpacking, in bytes. Its table of texts is held in memory.
-const LARGEST_WORKBOOK: u64 = 256 * 1024 * 1024;
+pub const LARGEST_WORKBOOK: u64 = 256 * 1024 * 1024;
 
 /// Cells to the right of this many columns are not read.
-const MOST_COLUMNS: usize = 1_000;
+pub const MOST_COLUMNS: usize = 1_000;
 
 /// The largest whole number up to which a cell holds every digit.
 const LARGEST_EXACT: f64 = 9_007_199_254_740_992.0;

@@ -16,7 +16,7 @@ use monitor::store_error::StoreError;
 use payments::time::{Instant, Seconds, age, clock, words};
 
 /// The replication lag above which the data gets a warning.
-const LATE: Seconds = Seconds(10);
+pub const MOST_REPLICA_LAG: Seconds = Seconds(10);
 
 /// The database's clock has jumped if it moves by more than `JUMP` relative to ours. The warning is
 /// shown for `JUMP_TOLD`.
@@ -252,7 +252,7 @@ impl Server {
         let slow = before
             .zip(look.replayed_at)
             .is_some_and(|((polled, newest), replayed)| {
-                Some(replayed) > newest && age(replayed, polled) > LATE
+                Some(replayed) > newest && age(replayed, polled) > MOST_REPLICA_LAG
             });
         if look.up_to_date && !slow {
             self.up_to_date = Some(look.now);
@@ -266,7 +266,7 @@ impl Server {
             return found.add(what.to_owned(), next);
         };
         found.behind = age(known, look.now);
-        if found.behind > LATE {
+        if found.behind > MOST_REPLICA_LAG {
             let what = format!(
                 "Changes in the last {} are NOT KNOWN: this standby shows the primary's data \
                  as of {}.",

@@ -5,7 +5,7 @@ use crate::notice::Notice;
 use crate::out::MarkChange;
 use crate::ui::{Line, Role};
 use crate::world::World;
-use crate::world::marks::{MOST, MarkState, Toggled};
+use crate::world::marks::{MOST_MARKS, MarkState, Toggled};
 use payments::ids::RecordId;
 use payments::time::Now;
 
@@ -41,7 +41,7 @@ pub fn change(world: &mut World, change: MarkChange, now: Now) -> Option<Notice>
         )),
         Toggled::Full => {
             let text = format!(
-                "You can mark at most {MOST} records. Press a to act on them, or U to clear \
+                "You can mark at most {MOST_MARKS} records. Press a to act on them, or U to clear \
                  the marks."
             );
             Some(Notice::caution(text, now))
