@@ -11,10 +11,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use crate::cli::args::{Common, DemoArgs, ProviderKind};
-use crate::cli::console::{can_record, film_file};
+use crate::cli::console::{can_record, recording_file};
 use crate::cli::out::{CommandResult, ExitCode, Failure, Out};
-use crate::shell::film::FilmFile;
 use crate::shell::open::Console;
+use crate::shell::recording::RecordingFile;
 use crate::shell::{open, terminal};
 use config::settings;
 use console::ui::Look;
@@ -97,8 +97,8 @@ pub async fn run(
         return Ok(ExitCode::Ok);
     }
     // The file is created only now, so that a demo that fails to start leaves no empty file.
-    let film = film_file(record)?;
-    let debrief = Box::pin(demo.open(film)).await?;
+    let recording = recording_file(record)?;
+    let debrief = Box::pin(demo.open(recording)).await?;
     Ok(debrief.map_or(ExitCode::Ok, |debrief| {
         drill::print(&debrief, args.debrief.as_ref(), out)
     }))
@@ -134,7 +134,7 @@ impl Demo {
             ..WorldOptions::demo(incident)
         };
         let world = Box::pin(World::start(options)).await?;
-        let second = world.second_seat(seat.operator.as_str())?;
+        let second = world.invite_approver(seat.operator.as_str())?;
         let join = format!(
             "{} demo --join {}",
             program(),
@@ -163,9 +163,9 @@ impl Demo {
     }
 
     /// Opens the console and runs it until the user quits. Returns the debrief if it was a drill.
-    async fn open(self, film: Option<FilmFile>) -> Result<Option<String>, Failure> {
+    async fn open(self, recording: Option<RecordingFile>) -> Result<Option<String>, Failure> {
         let greeting = self.greeting();
-        let left = open::open(vec![self.console], Some(greeting), film).await;
+        let left = open::open(vec![self.console], Some(greeting), recording).await;
         let debrief = left
             .as_ref()
             .ok()
@@ -249,7 +249,7 @@ impl Seat {
         let provider = Arc::new(provider);
         let store = Arc::new(PgStore::new(store));
         let mut sources = Sources::default();
-        if provider.can_sweep() {
+        if provider.can_reconcile_live() {
             let reconciler = Reconciler::new(live::Setup {
                 provider: Arc::clone(&provider),
                 other_providers: Vec::new(),

@@ -7,11 +7,11 @@ pub mod act;
 pub mod export;
 #[cfg(debug_assertions)]
 mod fault;
-pub mod film;
 mod group;
 pub mod input;
 pub mod open;
 pub mod poll;
+pub mod recording;
 pub mod refund_sheet;
 pub mod replay;
 pub mod report;

@@ -33,16 +33,13 @@ async fn filled() -> Ground {
             .bind(odd);
     assert_eq!(refused.fetch_one(&mut kim).await.unwrap(), 4);
     intent(&mut kim, "hold", &json!({})).await;
-    let hand_over = intent(
+    let escalate = intent(
         &mut kim,
         "hand_over",
         &json!({ "key": "k-103", "owner": "lee" }),
     )
     .await;
-    assert_eq!(
-        call(&mut kim, "do_hand_over", &hand_over).await.log,
-        Some(7)
-    );
+    assert_eq!(call(&mut kim, "do_hand_over", &escalate).await.log, Some(7));
     ground
 }
 

@@ -19,7 +19,7 @@ use payments::record::Record;
 use payments::recovery::Step;
 
 use crate::support::console::Console;
-use crate::support::picture::{draw, has_text, words};
+use crate::support::rendered::{draw, has_text, words};
 use crate::support::scenario::{charge, incident, stuck_records};
 
 /// A charge of its own for each record, captured.
@@ -39,16 +39,16 @@ pub fn captured(record: &Record) -> LookupOutcome {
     }
 }
 
-fn picture(console: &Console) -> String {
+fn rendered(console: &Console) -> String {
     words(&draw(&console.model, 120, 60, console.now))
 }
 
 #[track_caller]
 fn shows(console: &Console, text: &str) {
-    let picture = picture(console);
+    let rendered = rendered(console);
     assert!(
-        has_text(&picture, text),
-        "not on screen: {text:?}\n{picture}"
+        has_text(&rendered, text),
+        "not on screen: {text:?}\n{rendered}"
     );
 }
 
@@ -297,8 +297,8 @@ fn without_act_look_ups_are_kept_for_the_session_and_nothing_else_is_planned() {
 fn two_currencies_are_typed_side_by_side() {
     let mut console = three_marked("dark");
     let yen = Money::new(1_200, "JPY");
-    let dossier = console.records.get_mut(&nth(1)).expect("a record");
-    dossier.detail.record.money = Some(yen.clone());
+    let record_facts = console.records.get_mut(&nth(1)).expect("a record");
+    record_facts.detail.record.money = Some(yen.clone());
     console
         .model
         .world

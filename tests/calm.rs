@@ -12,7 +12,7 @@ use payments::rule::RuleState;
 use payments::time::Seconds;
 
 use crate::support::console::Console;
-use crate::support::picture::{draw, words};
+use crate::support::rendered::{draw, words};
 use crate::support::scenario::{calm, incident};
 
 pub fn assess(snapshot: &Snapshot) -> Assessment {
@@ -33,9 +33,9 @@ fn shown(console: &Console) -> String {
 }
 
 /// A way in which a question is left without an answer, and the words that say so.
-type Silence = (&'static str, fn(&mut Snapshot));
+type MissingAnswer = (&'static str, fn(&mut Snapshot));
 
-const SILENCES: &[Silence] = &[
+const SILENCES: &[MissingAnswer] = &[
     ("The signal counts", |s| s.signals = slow()),
     ("The list of stuck records", |s| s.stuck = slow().into()),
     ("The list of unknown payments", |s| {
@@ -47,7 +47,7 @@ const SILENCES: &[Silence] = &[
     ("The clients that get 409 and 422", |s| s.offenders = slow()),
     ("The recent changes", |s| s.changes = slow()),
     ("The audit log", |s| s.log = slow()),
-    ("The escalated records", |s| s.handed_over = slow()),
+    ("The escalated records", |s| s.escalated = slow()),
     ("The approval requests", |s| s.approvals = slow()),
     ("The decisions for the service", |s| s.resumes = slow()),
     ("The settlement reports", |s| s.reconciliation = slow()),
@@ -110,7 +110,7 @@ fn what_is_normal_is_not_called_nothing() {
 }
 
 #[test]
-fn one_question_without_an_answer_is_enough() {
+fn one_query_without_an_answer_is_enough() {
     for (words, silence) in SILENCES {
         let mut snapshot = calm();
         silence(&mut snapshot);
@@ -239,13 +239,13 @@ fn old_good_news_is_no_news() {
 
 #[test]
 fn a_standby_that_is_behind_is_as_old_as_its_data() {
-    let doubt = DataWarning {
+    let warning = DataWarning {
         what: "The last 31s are NOT KNOWN: behind.".to_owned(),
         next: "Ask the primary.".to_owned(),
     };
     let late = Snapshot {
         behind: Seconds(31),
-        warnings: vec![doubt],
+        warnings: vec![warning],
         ..calm()
     };
     assert_eq!(assess(&late).level, Level::NotKnown);

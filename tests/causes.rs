@@ -12,13 +12,13 @@ use payments::record::{Lease, Record, RecoveryPoint};
 use payments::time::Seconds;
 
 use crate::support::console::Console;
-use crate::support::picture::{draw, words};
+use crate::support::rendered::{draw, words};
 use crate::support::scenario::{ago, calm, noon, record};
 
 const LATE: Seconds = Seconds(60);
 
 /// Payments of one pod, and what is known to have changed.
-fn picture(records: Vec<Record>, changes: &[(u64, &str, &str)]) -> Snapshot {
+fn snapshot_with(records: Vec<Record>, changes: &[(u64, &str, &str)]) -> Snapshot {
     let changes = changes.iter().map(|(seconds, kind, what)| ChangeEvent {
         at: ago(*seconds),
         kind: (*kind).to_owned(),
@@ -59,7 +59,7 @@ fn groups(snapshot: &Snapshot) -> Vec<Group> {
     )
 }
 
-fn told(groups: &[Group]) -> Vec<(usize, &str)> {
+fn reported(groups: &[Group]) -> Vec<(usize, &str)> {
     groups
         .iter()
         .map(|group| (group.records.len(), group.why.as_str()))
@@ -77,11 +77,11 @@ fn a_worker_that_died_with_the_lease_is_the_cause_of_all_it_held() {
         (80, "deploy", "pod-b was killed: out of memory"),
         (120, "deploy", "payments 2.14.0"),
     ];
-    let snapshot = picture(records, &changes);
+    let snapshot = snapshot_with(records, &changes);
     let groups = groups(&snapshot);
     let why = "pod-b was killed: out of memory, after calling acme-psp";
     assert_eq!(
-        told(&groups),
+        reported(&groups),
         [
             (2, why),
             (
@@ -104,12 +104,12 @@ fn a_worker_that_died_with_the_lease_is_the_cause_of_all_it_held() {
 #[test]
 fn without_the_events_no_cause_is_invented() {
     let records = vec![held_by("pod-b", "a", 100), held_by("pod-b", "b", 95)];
-    let snapshot = picture(
+    let snapshot = snapshot_with(
         records,
         &[(300, "deploy", "pod-b was killed: out of memory")],
     );
     assert_eq!(
-        told(&groups(&snapshot)),
+        reported(&groups(&snapshot)),
         [(2, "no common cause found")],
         "it was killed before"
     );
@@ -132,7 +132,7 @@ fn open_payments_of_a_provider_that_stores_no_answer_are_one_group_and_old_ones_
     ]);
     let mut snapshot = Snapshot {
         unknown: Answer::known(records, noon()).into(),
-        ..picture(Vec::new(), &[])
+        ..snapshot_with(Vec::new(), &[])
     };
     snapshot.signals_off.insert(
         Signal::Pending,
@@ -146,11 +146,11 @@ fn open_payments_of_a_provider_that_stores_no_answer_are_one_group_and_old_ones_
         (1, "open for more than a day"),
         (1, "no common cause found"),
     ];
-    assert_eq!(told(&groups(&snapshot)), expected);
+    assert_eq!(reported(&groups(&snapshot)), expected);
     snapshot.stuck =
         Answer::known(vec![open("a key of one of them", 600, "stripe")], noon()).into();
     assert_eq!(
-        told(&groups(&snapshot)),
+        reported(&groups(&snapshot)),
         expected,
         "a table of keys hides none and doubles none"
     );
@@ -191,11 +191,11 @@ fn open_payments_of_a_team_have_their_bars_and_an_unfinished_comparison_names_it
         signals_off: [(Signal::Pending, String::new())].into(),
         ..calm()
     };
-    let pictures = [("ascii", 80, 24), ("dark", 130, 36)].map(|(look, width, height)| {
+    let screenshots = [("ascii", 80, 24), ("dark", 130, 36)].map(|(look, width, height)| {
         let console = Console::with(snapshot.clone(), look, console::Acting::Off);
         words(&draw(&console.model, width, height, console.now))
     });
-    insta::assert_snapshot!("payments_only", pictures.join("\n"));
+    insta::assert_snapshot!("payments_only", screenshots.join("\n"));
     Console::showing(snapshot)
         .keys("5")
         .shows("previous round: 75");
@@ -203,11 +203,11 @@ fn open_payments_of_a_team_have_their_bars_and_an_unfinished_comparison_names_it
 
 #[test]
 fn the_same_lists_are_judged_anew_when_a_change_is_learned() {
-    let before = picture(vec![held_by("pod-b", "a", 100)], &[]);
+    let before = snapshot_with(vec![held_by("pod-b", "a", 100)], &[]);
     let mut console = Console::showing(before.clone());
     assert_eq!(console.model.world.causes()[0].why, cause::NO_CAUSE);
     console.poll(Snapshot {
-        changes: picture(Vec::new(), &[(90, "pod", "pod-b was killed")]).changes,
+        changes: snapshot_with(Vec::new(), &[(90, "pod", "pod-b was killed")]).changes,
         ..before
     });
     assert!(
@@ -226,7 +226,7 @@ fn a_short_terminal_drops_old_change_markers_and_keeps_the_chart() {
         (20, "deploy", "release 4"),
         (10, "deploy", "release 5"),
     ];
-    let console = Console::showing(picture(Vec::new(), &changes));
+    let console = Console::showing(snapshot_with(Vec::new(), &changes));
     let shortest_with_chart = (10..60)
         .map(|height| words(&draw(&console.model, 130, height, console.now)))
         .find(|screen| screen.contains("by start time"))

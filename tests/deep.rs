@@ -15,7 +15,6 @@ mod deep {
     mod databases;
     mod drill;
     mod faults;
-    mod handback;
     mod incidents;
     mod keys;
     mod lab;
@@ -34,6 +33,7 @@ mod deep {
     mod refunds;
     mod schemas;
     mod second;
+    mod service_retry;
     mod shards;
     mod standby;
     mod story;

@@ -11,8 +11,8 @@ use payments::answer::Answer;
 use payments::evidence::{Absence, LookupOutcome};
 
 use crate::support::console::Console;
-use crate::support::filmed::Filmed;
-use crate::support::picture::{draw, words};
+use crate::support::recorded::RecordedConsole;
+use crate::support::rendered::{draw, words};
 use crate::support::scenario::{calm, facts, hostile, incident, look, setup, stuck_records};
 
 const PHRASE: &str = "prod shop-eu 7Q4K91 EUR 128.40";
@@ -95,13 +95,13 @@ fn drill(console: &Console) -> &Drill {
 
 /// What the coach says: the rows between COACH and the notice.
 fn coach(console: &Console) -> String {
-    let picture = words(&draw(&console.model, 120, 32, console.now));
-    let line = picture
+    let rendered = words(&draw(&console.model, 120, 32, console.now));
+    let line = rendered
         .lines()
         .find(|line| line.contains(" COACH "))
         .map(str::trim);
     let line = line
-        .unwrap_or_else(|| panic!("no coach:\n{picture}"))
+        .unwrap_or_else(|| panic!("no coach:\n{rendered}"))
         .to_owned();
     assert!(
         line.chars().count() < 80,
@@ -112,8 +112,11 @@ fn coach(console: &Console) -> String {
 
 #[track_caller]
 fn says(console: &Console, text: &str) {
-    let said = coach(console);
-    assert!(said.contains(text), "the coach says {said:?}, not {text:?}");
+    let output = coach(console);
+    assert!(
+        output.contains(text),
+        "the coach says {output:?}, not {text:?}"
+    );
 }
 
 fn page(console: &Console) -> String {
@@ -174,13 +177,13 @@ fn without_a_drill_there_is_no_coach() {
 }
 
 #[test]
-fn after_a_hand_back_the_coach_says_that_the_service_may_charge() {
+fn after_a_retry_request_the_coach_says_that_the_service_may_charge() {
     let mut console = finishing();
     console.keys("2<Enter>l<Enter>");
     console
         .model
         .world
-        .hand_backs
+        .retry_requests
         .expect(stuck_records().remove(0).id, None);
     says(
         &console,
@@ -208,14 +211,14 @@ fn learn_lists_every_drill_with_its_command_and_starts_nothing() {
         console.model.world.setup.second = second;
         let before = console.effects.len();
         console.keys(":learn<Enter>");
-        let picture = words(&draw(&console.model, 80, 24, console.now));
+        let rendered = words(&draw(&console.model, 80, 24, console.now));
         for text in [
             says,
             "unstuck demo --drill NAME",
             "oom-kill",
             "slow-provider",
         ] {
-            assert!(picture.contains(text), "{text}\n{picture}");
+            assert!(rendered.contains(text), "{text}\n{rendered}");
         }
         assert_eq!(console.effects.len(), before, "{:?}", console.effects);
     }
@@ -324,11 +327,11 @@ fn a_small_window_keeps_its_body_and_the_coach_takes_two_rows_at_most() {
     console.keys("2");
     for (width, height) in [(60, 20), (40, 12), (30, 10)] {
         console.send(Msg::Resized(width, height));
-        let picture = words(&draw(&console.model, width, height, console.now));
-        assert!(picture.contains("COACH"), "{picture}");
+        let rendered = words(&draw(&console.model, width, height, console.now));
+        assert!(rendered.contains("COACH"), "{rendered}");
         assert!(
-            picture.contains("stuck") || picture.contains("Stuck"),
-            "{picture}"
+            rendered.contains("stuck") || rendered.contains("Stuck"),
+            "{rendered}"
         );
     }
 }
@@ -348,9 +351,9 @@ fn the_drill_changes_no_key_and_sends_nothing() {
 }
 
 #[test]
-fn a_filmed_drill_has_its_coach() {
+fn a_recorded_drill_has_its_coach() {
     let mut console = started(lesson(Job::Finish, ScreenId::STUCK));
-    console.filmed = Some(Filmed::new(&console.model));
+    console.recorded = Some(RecordedConsole::new(&console.model));
     console.send(Msg::Resized(100, 32));
     console.send(Msg::Connected(Box::new(facts())));
     console.poll(calm());
@@ -358,8 +361,8 @@ fn a_filmed_drill_has_its_coach() {
     console.poll(incident());
     console.keys("2<Enter>");
     console.wait(1);
-    let filmed = console.filmed.take().expect("it was filmed");
-    let (shown, film) = filmed.pictures.last().expect("a picture");
-    assert!(words(film).contains(" COACH "));
-    assert_eq!(words(film), words(shown));
+    let recorded = console.recorded.take().expect("it was filmed");
+    let (shown, recording) = recorded.screenshots.last().expect("a picture");
+    assert!(words(recording).contains(" COACH "));
+    assert_eq!(words(recording), words(shown));
 }

@@ -12,7 +12,7 @@ use ratatui::Terminal;
 use ratatui::backend::TestBackend;
 
 use crate::support::console::Console;
-use crate::support::picture::words;
+use crate::support::rendered::words;
 use crate::support::scenario::{calm, incident, noon};
 
 fn stuck(count: u64, minor: i64) -> Snapshot {
@@ -28,14 +28,15 @@ fn stuck(count: u64, minor: i64) -> Snapshot {
 }
 
 /// Databases eu, us and ap; one without a picture was calm, and is lost now.
-fn fleet(look: &str, pictures: [Option<Snapshot>; 3]) -> Fleet {
+fn fleet(look: &str, screenshots: [Option<Snapshot>; 3]) -> Fleet {
     let consoles = ["eu", "us", "ap"]
         .into_iter()
-        .zip(pictures)
-        .map(|(name, picture)| {
-            let mut console = Console::with(picture.clone().unwrap_or_else(calm), look, Acting::On);
+        .zip(screenshots)
+        .map(|(name, rendered)| {
+            let mut console =
+                Console::with(rendered.clone().unwrap_or_else(calm), look, Acting::On);
             name.clone_into(&mut console.model.world.setup.context.environment.name);
-            if picture.is_none() {
+            if rendered.is_none() {
                 console.fail();
                 console.fail();
             }
@@ -81,20 +82,20 @@ fn one_sentence_adds_them_up_and_a_lost_one_makes_it_a_lower_limit() {
 }
 
 #[test]
-fn an_alarm_does_not_make_a_doubtful_count_exact() {
-    let doubts = vec![DataWarning {
+fn an_alarm_does_not_make_an_uncertain_count_exact() {
+    let warnings = vec![DataWarning {
         what: "Row security hides rows.".to_owned(),
         next: String::new(),
     }];
-    let pictures = [
+    let screenshots = [
         Some(stuck(41, 10_000)),
         Some(Snapshot {
-            warnings: doubts,
+            warnings,
             ..stuck(31, 550)
         }),
         Some(calm()),
     ];
-    let page = drawn(&fleet("dark", pictures), 160, 36);
+    let page = drawn(&fleet("dark", screenshots), 160, 36);
     assert!(
         page.contains("At least 72 payments") && page.contains("Not known: us."),
         "{page}"
@@ -102,7 +103,7 @@ fn an_alarm_does_not_make_a_doubtful_count_exact() {
 }
 
 #[test]
-fn calm_is_said_only_when_all_are_known_to_be() {
+fn calm_is_reported_only_when_all_are_known_to_be() {
     assert!(
         drawn(
             &fleet("dark", [Some(calm()), Some(calm()), Some(calm())]),

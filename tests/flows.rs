@@ -5,7 +5,7 @@ use console::model::Leave;
 use console::msg::{GuardMsg, Msg};
 use console::place::{Place, ScreenId};
 use console::texts::{DATABASE_LOST, MORE_TO_TYPE, NO_PASTING, TYPED_TOO_FAST, WILL_NOT_HAPPEN};
-use console::world::picture::Freshness;
+use console::world::latest_poll::Freshness;
 use console::{Acting, Effect, update};
 use guard::log::Outcome;
 use guard::plan::EXPIRED;
@@ -16,28 +16,28 @@ use payments::rule::{RuleState, Severity};
 use payments::time::Seconds;
 
 use crate::support::console::Console;
-use crate::support::picture::{draw, has_text, words};
+use crate::support::rendered::{draw, has_text, words};
 use crate::support::scenario::{calm, incident, stuck_records};
 
-fn picture(console: &Console) -> String {
+fn rendered(console: &Console) -> String {
     words(&draw(&console.model, 100, 40, console.now))
 }
 
 #[track_caller]
 fn shows(console: &Console, text: &str) {
-    let picture = picture(console);
+    let rendered = rendered(console);
     assert!(
-        has_text(&picture, text),
-        "not on screen: {text:?}\n{picture}"
+        has_text(&rendered, text),
+        "not on screen: {text:?}\n{rendered}"
     );
 }
 
 #[track_caller]
 fn shows_not(console: &Console, text: &str) {
-    let picture = picture(console);
+    let rendered = rendered(console);
     assert!(
-        !has_text(&picture, text),
-        "should not be on screen: {text:?}\n{picture}"
+        !has_text(&rendered, text),
+        "should not be on screen: {text:?}\n{rendered}"
     );
 }
 
@@ -216,7 +216,7 @@ fn an_outcome_that_is_not_known_is_read_back_and_never_repeated() {
 }
 
 #[test]
-fn hold_note_and_hand_over_go_through_the_same_flow() {
+fn hold_note_and_escalate_go_through_the_same_flow() {
     let mut console = Console::showing(incident());
     console.keys("2<Enter>ao<Enter>");
     console
@@ -254,7 +254,7 @@ fn without_act_a_look_up_is_kept_for_the_session() {
 }
 
 #[test]
-fn a_lost_database_keeps_the_picture_and_says_how_old_it_is() {
+fn a_lost_database_keeps_the_snapshot_and_says_how_old_it_is() {
     let mut console = Console::showing(incident());
     console.wait(2);
     console.fail();
@@ -291,7 +291,7 @@ fn a_lost_database_keeps_the_picture_and_says_how_old_it_is() {
 }
 
 #[test]
-fn a_stale_picture_turns_actions_off() {
+fn a_stale_snapshot_turns_actions_off() {
     let mut console = Console::showing(incident());
     console.keys("2");
     console.wait(16);
@@ -313,7 +313,7 @@ fn an_older_poll_never_replaces_a_newer_one() {
 }
 
 #[test]
-fn pausing_holds_the_picture_and_turns_actions_off() {
+fn pausing_holds_the_snapshot_and_turns_actions_off() {
     let mut console = Console::showing(incident());
     console.keys("2p");
     console.poll(crate::support::scenario::calm());
@@ -388,14 +388,14 @@ fn a_cursor_on_a_rule_stays_where_it_was_put_while_the_screen_is_read() {
     let mut console = Console::showing(calm());
     console.keys("5jj");
     let under = console
-        .screen::<console::screen::invariants::State>(ScreenId::RULES)
+        .screen::<console::screen::rules::RulesScreenState>(ScreenId::RULES)
         .list
         .cursor()
         .cloned();
     console.poll(incident());
     assert_eq!(
         console
-            .screen::<console::screen::invariants::State>(ScreenId::RULES)
+            .screen::<console::screen::rules::RulesScreenState>(ScreenId::RULES)
             .list
             .cursor()
             .cloned(),
@@ -411,7 +411,7 @@ fn a_cursor_on_a_rule_stays_where_it_was_put_while_the_screen_is_read() {
     }
     console.poll(broken.clone());
     let first = console
-        .screen::<console::screen::invariants::State>(ScreenId::RULES)
+        .screen::<console::screen::rules::RulesScreenState>(ScreenId::RULES)
         .list
         .cursor()
         .cloned();
@@ -425,7 +425,7 @@ fn a_cursor_on_a_rule_stays_where_it_was_put_while_the_screen_is_read() {
     console.poll(broken);
     assert_eq!(
         console
-            .screen::<console::screen::invariants::State>(ScreenId::RULES)
+            .screen::<console::screen::rules::RulesScreenState>(ScreenId::RULES)
             .list
             .cursor()
             .cloned(),
@@ -583,7 +583,7 @@ fn a_note_carries_no_ticket_nobody_typed() {
     };
     assert_eq!(
         (
-            guard.steps.form.words().ticket.as_str(),
+            guard.steps.form.operator_input().ticket.as_str(),
             guard
                 .steps
                 .form

@@ -385,7 +385,7 @@ fn no_key_takes_support_from_the_ticket_writes_a_file_or_plans_a_change() {
             );
             console.keys("<Esc>").keys(before).key(key);
             console.settle();
-            assert!(console.model.place.takes_question(), "{before} {key}");
+            assert!(console.model.place.takes_search_text(), "{before} {key}");
             assert!(
                 console
                     .effects
@@ -418,7 +418,7 @@ fn a_new_screen_needs_a_name_a_view_and_one_line() {
                 titles: ["Payouts", "Pay"],
                 word: "payouts",
                 says: "What was paid out",
-                questions: &[],
+                queries: &[],
             }
         }
 
@@ -443,7 +443,7 @@ fn a_new_screen_needs_a_name_a_view_and_one_line() {
 }
 
 #[tokio::test]
-async fn a_deploy_tools_log_tells_what_changed_and_its_failure_is_said() {
+async fn a_deploy_tools_log_tells_what_changed_and_its_failure_is_reported() {
     let seen = async |command: &str| {
         let feed = engine::changes::ChangeFeed::new(command.to_owned());
         let mut snapshot = Snapshot {
@@ -456,12 +456,12 @@ async fn a_deploy_tools_log_tells_what_changed_and_its_failure_is_said() {
     };
     let before =
         crate::support::scenario::stuck_records()[0].created_at - chrono::TimeDelta::seconds(21);
-    let told = seen(&format!(
+    let reported = seen(&format!(
         "printf '\\n{}\\tdeploy  checkout 7.1\\n'",
         before.to_rfc3339()
     ))
     .await;
-    Console::showing(told).shows("21 s earlier   deploy checkout 7.1");
+    Console::showing(reported).shows("21 s earlier   deploy checkout 7.1");
     for (command, why) in [
         ("exit 4", "exit status: 4"),
         ("echo yesterday a b", "an invalid line (line 1)"),
@@ -475,7 +475,7 @@ async fn a_deploy_tools_log_tells_what_changed_and_its_failure_is_said() {
 }
 
 #[test]
-fn a_limit_that_is_none_is_said() {
+fn a_limit_that_is_none_is_reported() {
     for term in ["amount>1,000", "age>5", "@nobody"] {
         with("")
             .keys("2/")

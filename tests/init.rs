@@ -41,7 +41,7 @@ async fn found(tables: &str) -> Discovery {
 }
 
 /// `payments.amount` of a proposal as text; with a question mark when it is not sure.
-fn said(proposal: &Proposal, what: &str) -> String {
+fn output(proposal: &Proposal, what: &str) -> String {
     let (relation, role) = what.split_once('.').unwrap();
     let relation: Option<&Relation> = match relation {
         "payments" => proposal.payments.as_ref(),
@@ -89,7 +89,7 @@ async fn finds(tables: &str, expected: &str) {
     {
         let (what, wanted) = line.split_once(" = ").unwrap();
         assert_eq!(
-            said(&found.proposal, what),
+            output(&found.proposal, what),
             wanted,
             "{what} of {:#?}",
             found.proposal
@@ -253,8 +253,8 @@ async fn what_is_written_can_be_used_at_once_and_stays_as_a_person_changes_it() 
     let first = place.run(&["init", "--yes"]);
     assert_eq!(first.code, 0, "{first:?}");
     assert!(
-        first.said.contains("Right now: 3 payments open")
-            && first.said.contains("written to unstuck.toml"),
+        first.output.contains("Right now: 3 payments open")
+            && first.output.contains("written to unstuck.toml"),
         "{first:?}"
     );
     let file = place.path().join("unstuck.toml");
@@ -263,8 +263,8 @@ async fn what_is_written_can_be_used_at_once_and_stays_as_a_person_changes_it() 
         .replace("provider_ref = \"rail_reference\"\n", "");
     std::fs::write(&file, &changed).unwrap();
     let again = place.run(&["init", "--yes"]);
-    assert!(again.said.contains("Nothing was changed"), "{again:?}");
+    assert!(again.output.contains("Nothing was changed"), "{again:?}");
     assert_eq!(std::fs::read_to_string(&file).unwrap(), changed);
     let check = place.run(&["check"]);
-    assert!(check.said.contains('3'), "{check:?}");
+    assert!(check.output.contains('3'), "{check:?}");
 }

@@ -133,8 +133,8 @@ impl Shop {
 /// Each charge as `REF CLASS`, with `?` after an unattributed one.
 fn charges(evidence: &Evidence) -> Vec<String> {
     let line = |hit: &payments::evidence::Observed| {
-        let doubt = if hit.is_unattributed() { "?" } else { "" };
-        format!("{} {:?}{doubt}", hit.provider_ref, hit.class)
+        let warning = if hit.is_unattributed() { "?" } else { "" };
+        format!("{} {:?}{warning}", hit.provider_ref, hit.class)
     };
     evidence.charges().iter().map(line).collect()
 }

@@ -25,8 +25,6 @@ mod flows;
 #[cfg(test)]
 mod habits;
 #[cfg(test)]
-mod handback;
-#[cfg(test)]
 mod init;
 #[cfg(test)]
 mod keys;
@@ -64,6 +62,8 @@ mod roles;
 mod screens;
 #[cfg(test)]
 mod second;
+#[cfg(test)]
+mod service_retry;
 #[cfg(test)]
 mod shell;
 #[cfg(test)]

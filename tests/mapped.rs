@@ -249,12 +249,12 @@ async fn a_table_of_keys_alone_shows_the_stuck_ones_and_can_be_good() {
 async fn a_column_that_is_not_there_is_named_with_its_line() {
     let described = TRANSFERS_DESCRIBED.replace(r#"amount = "total""#, r#"amount = "totl""#);
     let (_ground, store) = opened(TRANSFERS, &described).await;
-    let said = store.connect().await.unwrap_err().to_string();
+    let output = store.connect().await.unwrap_err().to_string();
     assert!(
-        said.contains("unstuck.toml:6")
-            && said.contains("totl")
-            && said.contains("are id, invoice"),
-        "{said}"
+        output.contains("unstuck.toml:6")
+            && output.contains("totl")
+            && output.contains("are id, invoice"),
+        "{output}"
     );
 }
 
@@ -272,16 +272,16 @@ async fn a_description_can_not_change_anything() {
         );
         let function = "CREATE FUNCTION evil() RETURNS int LANGUAGE sql AS 'SELECT 1';";
         let (_ground, store) = opened(&format!("{function}{TRANSFERS}"), &described).await;
-        let said = store.connect().await.unwrap_err().to_string();
+        let output = store.connect().await.unwrap_err().to_string();
         assert!(
-            said.contains(
+            output.contains(
                 "unstuck.toml:9: open in [schemas.bank.tables.payments], at line 1, column"
             ),
-            "{said}"
+            "{output}"
         );
         assert!(
-            said.contains("; is not supported") || said.contains("is volatile"),
-            "{said}"
+            output.contains("; is not supported") || output.contains("is volatile"),
+            "{output}"
         );
     }
 }
@@ -380,9 +380,9 @@ async fn an_e_mail_address_or_card_digits_give_candidates_and_never_an_answer() 
     let place = Place::new()
         .with("UNSTUCK_DATABASE_URL", &ground.url())
         .file("unstuck.toml", &described);
-    let told = |text: &str| {
+    let reported = |text: &str| {
         let ran = place.run(&["triage", text]);
-        ran.said + &ran.complained
+        ran.output + &ran.complained
     };
     for (text, by) in [
         ("ada@example.org", "e-mail"),
@@ -392,17 +392,19 @@ async fn an_e_mail_address_or_card_digits_give_candidates_and_never_an_answer() 
         ("**** **** **** 4242", "last four digits"),
         ("xxxx-4242", "last four digits"),
     ] {
-        let told = told(text);
+        let reported = reported(text);
         assert!(
-            told.contains("1 candidate found") && told.contains("order 7,") && told.contains(by),
-            "{text}: {told}"
+            reported.contains("1 candidate found")
+                && reported.contains("order 7,")
+                && reported.contains(by),
+            "{text}: {reported}"
         );
     }
     assert!(
-        told("card 4242, EUR 99.00").contains("Nothing was found"),
+        reported("card 4242, EUR 99.00").contains("Nothing was found"),
         "another amount is somebody else's"
     );
-    let named = told("order 4242, from ada@example.org");
+    let named = reported("order 4242, from ada@example.org");
     assert!(
         named.contains("4242")
             && !named.contains("candidate")
@@ -449,7 +451,7 @@ async fn a_ticket_has_the_right_amount_where_no_payment_is_ever_open_and_a_key_a
         .file("unstuck.toml", &described);
     let ran = place.run(&["triage", "k7"]);
     assert!(
-        ran.code == 3 && ran.said.contains("ANSWER  NOT KNOWN"),
+        ran.code == 3 && ran.output.contains("ANSWER  NOT KNOWN"),
         "{ran:?}"
     );
 }

@@ -74,9 +74,9 @@ async fn run_sql(database: &LabDatabase, statements: &str) {
 #[track_caller]
 fn assert_prints(ran: &Ran, text: &str) {
     assert!(
-        ran.said.contains(text) || ran.complained.contains(text),
+        ran.output.contains(text) || ran.complained.contains(text),
         "no {text:?} in:\n{}{}",
-        ran.said,
+        ran.output,
         ran.complained
     );
 }
@@ -170,7 +170,7 @@ async fn a_rule_that_does_not_fit_the_database_is_not_known() {
         let id = format!("T{number}");
         assert_prints(&doctor, message);
         assert_prints(&metrics, &format!("{} 1", metric("not_known", &id)));
-        assert!(!metrics.said.contains(&metric("broken", &id)), "{id}");
+        assert!(!metrics.output.contains(&metric("broken", &id)), "{id}");
     }
     assert_prints(&metrics, &format!("{} 0", metric("broken", "I1")));
 }

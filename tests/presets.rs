@@ -92,13 +92,13 @@ impl Shop {
     fn init(&self, more: &[&str]) -> String {
         let ran = self.place.run(&[&["init", "--yes"], more].concat());
         assert_eq!(ran.code, 0, "{ran:?}");
-        ran.said
+        ran.output
     }
 
     #[track_caller]
     fn json(&self, words: &[&str]) -> Value {
         let ran = self.place.run(&[words, &["--json"]].concat());
-        serde_json::from_str(&ran.said).unwrap_or_else(|_| panic!("{ran:?}"))
+        serde_json::from_str(&ran.output).unwrap_or_else(|_| panic!("{ran:?}"))
     }
 
     #[track_caller]
@@ -111,14 +111,14 @@ impl Shop {
 
 async fn goes_from_init_to_a_recorded_payment(application: Application) {
     let mut shop = Shop::open(&application, "").await;
-    let said = shop.init(&[]);
+    let reported = shop.init(&[]);
     assert!(
-        said.contains(&format!("This is a {} database", application.name)),
-        "{said}"
+        reported.contains(&format!("This is a {} database", application.name)),
+        "{reported}"
     );
     assert!(
-        said.contains("cards found 1 of 1 recent paid payments"),
-        "{said}"
+        reported.contains("cards found 1 of 1 recent paid payments"),
+        "{reported}"
     );
     assert!(shop.init(&[]).contains("Nothing was changed"));
 
@@ -322,12 +322,12 @@ async fn a_preset_that_does_not_fit_or_is_ignored_leaves_the_general_path() {
     ];
     for (change, why) in misfits {
         let shop = Shop::open(&pretix(), change).await;
-        let Ran { said, .. } = shop.place.run(&["init", "--yes"]);
+        let Ran { output, .. } = shop.place.run(&["init", "--yes"]);
         assert!(
-            said.contains("This looks like a pretix database") && said.contains(why),
-            "{said}"
+            output.contains("This looks like a pretix database") && output.contains(why),
+            "{output}"
         );
-        assert!(shop.config().contains("tables.payments"), "{said}");
+        assert!(shop.config().contains("tables.payments"), "{output}");
         assert!(!shop.config().contains("From the preset"));
     }
     let shop = Shop::open(&pretix(), "").await;

@@ -10,7 +10,7 @@ use demo::provider::{Answer, ChargeScript};
 use demo::sql;
 use guard::action::Request;
 use guard::log::RefusedEvent;
-use mapping::question::Question;
+use mapping::named_query::NamedQuery;
 use pgconnect::Pooling;
 use sqlx::{AssertSqlSafe, ConnectOptions, Row};
 use store::background::Background;
@@ -57,15 +57,15 @@ async fn a_whole_session_of_every_action_leaves_only_what_it_may() {
         for request in [
             Request::Hold,
             Request::Note,
-            Request::HandOver,
+            Request::Escalate,
             Request::Release,
         ] {
             let armed = kim.armed(request, stuck).await.unwrap();
             kim.act(armed).await;
         }
         let now = kim.store.poll().await.unwrap().db_now;
-        for question in Question::all() {
-            if let Question::Others(cause) = question {
+        for query in NamedQuery::all() {
+            if let NamedQuery::Others(cause) = query {
                 kim.store.others(cause, now).await.ok();
             }
         }
@@ -211,8 +211,12 @@ async fn no_function_of_ours_says_a_word_of_removal() {
     let removal = regex::Regex::new(r"(?i)\b(?:delete|truncate)\b").unwrap();
     for row in &rows {
         let (name, body): (String, String) = (row.get("name"), row.get("body"));
-        let said = bare(&body);
-        assert!(!words.is_match(&said), "{name}: {:?}", words.find(&said));
+        let output = bare(&body);
+        assert!(
+            !words.is_match(&output),
+            "{name}: {:?}",
+            words.find(&output)
+        );
         // Not even in a text: there is nothing that a statement could be built from.
         assert!(
             !removal.is_match(&body),
@@ -306,7 +310,7 @@ async fn at_the_start_a_role_with_rights_too_many_is_told_which() {
         ),
         (format!("ALTER ROLE {role} SUPERUSER"), "SUPERUSER on role"),
     ];
-    for (grant, said) in extra {
+    for (grant, output) in extra {
         scene.run(&grant).await;
         let facts = PgStore::new(Scene::store_options(scene.options(&login)))
             .connect()
@@ -314,7 +318,7 @@ async fn at_the_start_a_role_with_rights_too_many_is_told_which() {
             .unwrap();
         let rights = facts.excess_rights.value().expect("the catalogue answers");
         assert!(
-            rights.iter().any(|right| right.starts_with(said)),
+            rights.iter().any(|right| right.starts_with(output)),
             "{grant}: {rights:?}"
         );
     }

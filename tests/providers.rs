@@ -76,7 +76,7 @@ impl Shop {
 
 #[track_caller]
 fn json(ran: &Ran) -> Value {
-    serde_json::from_str(&ran.said).unwrap_or_else(|_| panic!("{ran:?}"))
+    serde_json::from_str(&ran.output).unwrap_or_else(|_| panic!("{ran:?}"))
 }
 
 fn triage(place: &Place, order: &str, language: &str) -> Value {

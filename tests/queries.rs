@@ -4,8 +4,8 @@
 use std::collections::BTreeMap;
 use std::fs;
 
+use mapping::named_query::NamedQuery;
 use mapping::profile::{Installed, Profile, RuleFile};
-use mapping::question::Question;
 use sqlx::{
     AssertSqlSafe, Column as _, Executor as _, Row as _, SqlSafeStr as _, Statement as _,
     TypeInfo as _,
@@ -95,11 +95,7 @@ async fn without_schema_unstuck_the_console_only_reads_and_says_what_to_do() {
     let store = ground.store();
     let facts = store.connect().await.unwrap();
     assert!(facts.read_only.unwrap().contains("unstuck install --print"));
-    let off: Vec<&str> = facts
-        .off
-        .iter()
-        .map(|panel| panel.question.as_str())
-        .collect();
+    let off: Vec<&str> = facts.off.iter().map(|panel| panel.query.as_str()).collect();
     assert_eq!(
         off,
         [
@@ -141,10 +137,10 @@ async fn a_table_that_does_not_fit_turns_off_only_what_reads_it() {
     for off in &facts.off {
         assert!(off.why.contains("column t.what does not exist"), "{off:?}");
     }
-    let changes = facts.off.iter().find(|off| off.question == "get_changes");
-    let said = changes.expect("the panel of changes is off").why.clone();
+    let changes = facts.off.iter().find(|off| off.query == "get_changes");
+    let output = changes.expect("the panel of changes is off").why.clone();
     let snapshot = store.poll().await.unwrap();
-    assert_eq!(snapshot.changes.why_not(), Some(said.as_str()));
+    assert_eq!(snapshot.changes.why_not(), Some(output.as_str()));
     assert!(
         snapshot.signals.value().is_some()
             && snapshot.stuck.value().is_some()
@@ -178,7 +174,7 @@ async fn columns(ground: &mut Ground, sql: &str) -> String {
 
 /// What reads the rows goes by these names and types.
 #[tokio::test]
-async fn every_question_answers_with_the_same_columns_whatever_is_installed() {
+async fn every_query_answers_with_the_same_columns_whatever_is_installed() {
     let mut ground = Ground::new(Tables::Installed).await;
     let mut answers = BTreeMap::new();
     for installed in [
@@ -189,13 +185,13 @@ async fn every_question_answers_with_the_same_columns_whatever_is_installed() {
         Installed::No,
     ] {
         let reference = Profile::of(&mapping::built_in::schema(), installed);
-        for question in Question::all() {
-            let Ok(checked) = reference.question(question) else {
+        for query in NamedQuery::all() {
+            let Ok(checked) = reference.query(query) else {
                 continue;
             };
             let found = columns(&mut ground, checked.sql()).await;
             let known = answers
-                .entry(question.word())
+                .entry(query.as_str())
                 .or_insert_with(|| found.clone());
             assert_eq!(*known, found, "{}", checked.file());
         }
@@ -211,7 +207,7 @@ async fn every_question_answers_with_the_same_columns_whatever_is_installed() {
     }
     let answers: Vec<String> = answers
         .iter()
-        .map(|(question, columns)| format!("{question}: {columns}"))
+        .map(|(query, columns)| format!("{query}: {columns}"))
         .collect();
     insta::assert_snapshot!("answers", answers.join("\n"));
 }
@@ -345,11 +341,7 @@ async fn the_signals_are_those_that_one_lookup_per_record_finds() {
         )
         .await;
     let reference = Profile::of(&mapping::built_in::schema(), Installed::Current);
-    let fast = reference
-        .question(Question::Pulse)
-        .unwrap()
-        .sql()
-        .to_owned();
+    let fast = reference.query(NamedQuery::Pulse).unwrap().sql().to_owned();
     let mut found = Vec::new();
     for text in [PULSE_BY_LOOKUP.to_owned(), fast] {
         let rows = format!(

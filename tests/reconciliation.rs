@@ -9,29 +9,29 @@ use payments::money::Money;
 use payments::settlement::{BreakKind, Reconciliation};
 
 use crate::support::console::Console;
-use crate::support::picture::{draw, has_text, words};
+use crate::support::rendered::{draw, has_text, words};
 use crate::support::scenario::{ago, calm, incident, noon, nothing_known, stuck_records};
 use crate::support::settled::{breaks, hostile_breaks, matching};
 
-fn picture(console: &Console, width: u16, height: u16) -> String {
+fn rendered(console: &Console, width: u16, height: u16) -> String {
     words(&draw(&console.model, width, height, console.now))
 }
 
 #[track_caller]
 fn shows(console: &Console, text: &str) {
-    let picture = picture(console, 80, 24);
+    let rendered = rendered(console, 80, 24);
     assert!(
-        has_text(&picture, text),
-        "not on screen: {text:?}\n{picture}"
+        has_text(&rendered, text),
+        "not on screen: {text:?}\n{rendered}"
     );
 }
 
 #[track_caller]
 fn shows_not(console: &Console, text: &str) {
-    let picture = picture(console, 80, 24);
+    let rendered = rendered(console, 80, 24);
     assert!(
-        !has_text(&picture, text),
-        "should not be on screen: {text:?}\n{picture}"
+        !has_text(&rendered, text),
+        "should not be on screen: {text:?}\n{rendered}"
     );
 }
 
@@ -87,7 +87,7 @@ fn what_is_not_known_is_never_zero() {
     shows(&failed, "[6 Settled ?]");
     let mut console = Console::showing(nothing_known());
     console.keys("1");
-    let row = picture(&console, 140, 40);
+    let row = rendered(&console, 140, 40);
     assert!(!row.contains("settlement break"), "{row}");
     let unstated = at_six(with(Reconciliation {
         reports: matching().reports.split_off(1),
@@ -112,16 +112,17 @@ fn one_line_in_a_million_that_does_not_match_is_not_rounded_away() {
 #[test]
 fn the_overview_counts_the_open_mismatches_and_leads_here() {
     let mut console = Console::showing(incident());
-    let wide = picture(&console, 140, 40);
+    let wide = rendered(&console, 140, 40);
     assert!(wide.contains("!! 4 settlement breaks are open"), "{wide}");
-    let overview = console.screen::<console::screen::overview::State>(ScreenId::OVERVIEW);
+    let overview =
+        console.screen::<console::screen::overview::OverviewScreenState>(ScreenId::OVERVIEW);
     let settlement = console::screen::overview::Item::Screen(ScreenId::SETTLEMENT);
     let mut items = overview.list.order().iter();
     let row = items.position(|item| *item == settlement).unwrap();
     console.keys(&"j".repeat(row)).keys("<Enter>");
     assert_eq!(console.model.place.screen(), ScreenId::SETTLEMENT);
     assert!(
-        !picture(&Console::showing(calm()), 140, 40).contains("settlement break"),
+        !rendered(&Console::showing(calm()), 140, 40).contains("settlement break"),
         "quiet when there is none"
     );
 }
@@ -211,7 +212,7 @@ fn enter_opens_the_record_when_there_is_one_and_the_menu_acts_on_it() {
 }
 
 #[test]
-fn without_act_the_books_stay_as_they_are_too() {
+fn without_act_the_payment_rows_stay_as_they_are_too() {
     let mut console = Console::with(incident(), "dark", Acting::Off);
     console.keys("6Gah<Enter>");
     assert_eq!(console.acts, 0);
@@ -221,8 +222,8 @@ fn without_act_the_books_stay_as_they_are_too() {
 fn y_copies_the_break_in_words_that_are_safe_to_paste() {
     let mut console = at_six(incident());
     console.keys("y");
-    let said = "rb_64 missing at acme-psp · ours EUR 128.00 · theirs - · since 2026-11-29 07:03:27Z · order ord_88064 · payment pay_5564 · settlement-2026-11-29.csv";
-    assert_eq!(console.copied, [said]);
+    let output = "rb_64 missing at acme-psp · ours EUR 128.00 · theirs - · since 2026-11-29 07:03:27Z · order ord_88064 · payment pay_5564 · settlement-2026-11-29.csv";
+    assert_eq!(console.copied, [output]);
     let mut hostile = at_six(with(hostile_breaks()));
     hostile.keys("Gy");
     let copied = hostile.copied.first().expect("a text");
@@ -350,7 +351,7 @@ fn a_recording_from_before_reports_were_asked_for_still_plays() {
     );
 }
 
-fn settlement(console: &Console) -> &console::screen::reconciliation::State {
+fn settlement(console: &Console) -> &console::screen::settlement::SettlementScreenState {
     console.screen(ScreenId::SETTLEMENT)
 }
 

@@ -10,19 +10,19 @@ use payments::ids::RecordId;
 use payments::time::Now;
 
 use crate::support::console::Console;
-use crate::support::filmed::Filmed;
-use crate::support::picture::words;
+use crate::support::recorded::RecordedConsole;
+use crate::support::rendered::words;
 use crate::support::scenario::{facts, incident, stuck_records};
 
 /// The incident with people's words as a film has them: a film of it can be compared to the letter.
-fn without_words() -> Snapshot {
+fn without_free_text() -> Snapshot {
     let mut snapshot = incident();
     if let Answer::Known { value, .. } = &mut snapshot.log {
         for entry in value {
             entry.reason = Some("xxxx-xx xxxxx xxxxxxxx xxxx".into());
         }
     }
-    if let Answer::Known { value, .. } = &mut snapshot.handed_over {
+    if let Answer::Known { value, .. } = &mut snapshot.escalated {
         for handed in value {
             handed.note = "xxx xxxxxxx xxxx".into();
         }
@@ -31,9 +31,9 @@ fn without_words() -> Snapshot {
 }
 
 /// A console that is filmed from its first moment on.
-fn filmed(snapshot: Snapshot) -> Console {
+fn recorded(snapshot: Snapshot) -> Console {
     let mut console = Console::blank("dark", Acting::On);
-    console.filmed = Some(Filmed::new(&console.model));
+    console.recorded = Some(RecordedConsole::new(&console.model));
     console.send(Msg::Resized(100, 32));
     console.send(Msg::Connected(Box::new(facts())));
     console.now = Now(console.now.0 + TimeDelta::milliseconds(700));
@@ -44,14 +44,14 @@ fn filmed(snapshot: Snapshot) -> Console {
 const PHRASE: &str = "prod shop-eu 7Q4K91 EUR 128.40";
 
 /// The film of a console, after a last moment.
-fn film(mut console: Console) -> Filmed {
+fn recording(mut console: Console) -> RecordedConsole {
     console.wait(1);
-    console.filmed.take().expect("it was filmed")
+    console.recorded.take().expect("it was filmed")
 }
 
 #[test]
-fn a_film_shows_at_every_moment_what_was_shown() {
-    let mut console = filmed(without_words());
+fn a_recording_shows_at_every_moment_what_was_shown() {
+    let mut console = recorded(without_free_text());
     console.keys("2jjG/ord_882<Enter>");
     console.keys("/<C-u>at:charged<Enter>/<C-u><Enter>oo");
     console.keys("g<Enter>ar<Esc>al<Enter>");
@@ -75,26 +75,30 @@ fn a_film_shows_at_every_moment_what_was_shown() {
     console.fail();
     console.wait(30);
     console.keys("2a");
-    console.poll(without_words());
+    console.poll(without_free_text());
     console.keys("2ao<Enter>");
     console.write("xxxxxxx xxx xxxxxxx xxx xxx").keys("<Tab>");
     console.wait(121);
     console.keys("<Esc>p");
-    console.poll(without_words());
+    console.poll(without_free_text());
     console.keys("p");
     console.send(Msg::Focus);
     console.send(Msg::Resumed);
-    let film = film(console);
-    assert!(film.pictures.len() > 100, "{} moments", film.pictures.len());
-    for (shown, filmed) in &film.pictures {
-        assert_eq!(words(filmed), words(shown));
-        assert_eq!(filmed, shown, "colours too");
+    let recording = recording(console);
+    assert!(
+        recording.screenshots.len() > 100,
+        "{} moments",
+        recording.screenshots.len()
+    );
+    for (shown, recorded) in &recording.screenshots {
+        assert_eq!(words(recorded), words(shown));
+        assert_eq!(recorded, shown, "colours too");
     }
 }
 
 #[test]
-fn a_run_over_several_records_is_filmed_without_what_was_typed() {
-    let mut console = filmed(incident());
+fn a_run_over_several_records_is_recorded_without_what_was_typed() {
+    let mut console = recorded(incident());
     console.each = Some(crate::bulk::captured);
     console.keys("2 j j al<Enter>");
     console
@@ -110,18 +114,18 @@ fn a_run_over_several_records_is_filmed_without_what_was_typed() {
         .keys("<Enter>");
     crate::bulk::end_run(&mut console, [Status::Done; 3]);
     assert_eq!((console.lookups, console.acts), (1, 1));
-    let film = film(console);
-    let text = film.text();
+    let recording = recording(console);
+    let text = recording.text();
     for word in ["Anna", "Meier", "hunter"] {
         assert!(!text.contains(word), "{word}");
     }
-    let last = words(&film.pictures.last().expect("a picture").1);
+    let last = words(&recording.screenshots.last().expect("a picture").1);
     assert!(last.contains("ok DONE"), "{last}");
 }
 
 #[test]
-fn nothing_that_was_typed_and_nobody_s_words_are_in_a_film() {
-    let mut console = filmed(incident());
+fn nothing_that_was_typed_and_nobody_s_words_are_in_a_recording() {
+    let mut console = recorded(incident());
     console.keys("2<Enter>al<Enter><Enter>ar<Enter>");
     console
         .write("Anna Meier called: charged twice")
@@ -146,10 +150,11 @@ fn nothing_that_was_typed_and_nobody_s_words_are_in_a_film() {
         .keys(":find Wilhelmine<Enter>:delete Wilhelmine<Enter><Esc>/hunter2<Enter>");
     console.send(Msg::Paste("correct horse".into()));
     console.keys("<Esc><Esc>89");
-    let film = film(console);
+    let recording = recording(console);
     let (text, real): (String, String) = (
-        film.text(),
-        film.pictures
+        recording.text(),
+        recording
+            .screenshots
             .iter()
             .map(|(shown, _)| words(shown))
             .collect(),
@@ -176,15 +181,15 @@ fn nothing_that_was_typed_and_nobody_s_words_are_in_a_film() {
 #[test]
 fn a_command_that_opens_a_record_leads_there_without_its_arguments() {
     let id = stuck_records().remove(2).id;
-    let mut console = filmed(incident());
+    let mut console = recorded(incident());
     console.keys(&format!("5:open {} {}<Enter>", id.scope, id.key));
     assert_eq!(
         console.model.place,
         Place::Record(id.clone(), ScreenId::RULES)
     );
-    let film = film(console);
-    let (shown, filmed) = film.pictures.last().expect("a picture");
-    assert_eq!(words(filmed), words(shown));
+    let recording = recording(console);
+    let (shown, recorded) = recording.screenshots.last().expect("a picture");
+    assert_eq!(words(recorded), words(shown));
 }
 
 #[test]
@@ -196,9 +201,9 @@ fn what_names_a_customer_is_masked_and_stays_the_same_thing() {
     }
     snapshot.recoverer =
         Answer::not_known("postgres://ops:hunter2@db/payments says no; card 4111 1111 1111 1111");
-    let mut console = filmed(snapshot);
+    let mut console = recorded(snapshot);
     console.keys("21");
-    let text = film(console).text();
+    let text = recording(console).text();
     for secret in ["anna@", "hunter2", "4111"] {
         assert!(!text.contains(secret), "{secret}");
     }

@@ -67,7 +67,7 @@ impl Shop {
     }
 
     fn apply(&self, plan: &str) -> Ran {
-        self.place.run(&apply_words(plan))
+        self.place.run(&apply_arguments(plan))
     }
 
     async fn rows(&mut self) -> String {
@@ -93,7 +93,7 @@ fn machine(url: &str, provider: &Provider, policy: &str) -> Place {
         .file("unstuck.toml", &config)
 }
 
-fn apply_words(plan: &str) -> [&str; 9] {
+fn apply_arguments(plan: &str) -> [&str; 9] {
     let reason = "The provider's answer is final";
     [
         "resume", "--apply", plan, "--act", "--reason", reason, "--ticket", "INC-1", "--json",
@@ -102,7 +102,7 @@ fn apply_words(plan: &str) -> [&str; 9] {
 
 #[track_caller]
 fn json(ran: &Ran) -> Value {
-    serde_json::from_str(&ran.said).unwrap_or_else(|_| panic!("{ran:?}"))
+    serde_json::from_str(&ran.output).unwrap_or_else(|_| panic!("{ran:?}"))
 }
 
 /// Returns `KEY VALUE` for each object of the printed list, sorted.

@@ -11,7 +11,7 @@ use sqlx::{AssertSqlSafe, Executor, PgConnection, Row};
 use store::options::StoreOptions;
 use store::postgres::PgStore;
 
-use crate::support::orders::{Said, call, intent, order, over};
+use crate::support::orders::{FunctionResult, call, intent, order, over};
 use crate::support::store::{Ground, Tables};
 
 /// Everything that counts, in one text.
@@ -160,10 +160,10 @@ async fn as_read(ground: &mut Ground) -> Value {
     json!({ "version": version, "attempt": 1 })
 }
 
-fn assert_is(said: &Said, outcome: &str, why: &str) {
+fn assert_is(output: &FunctionResult, outcome: &str, why: &str) {
     assert!(
-        said.is(outcome, why),
-        "{outcome} with {why:?}, not {said:?}"
+        output.is(outcome, why),
+        "{outcome} with {why:?}, not {output:?}"
     );
 }
 
@@ -189,13 +189,13 @@ async fn a_forged_order_is_refused_by_the_server() {
     for (function, action) in functions {
         // Without an intent, and with a number that is none.
         for number in [Value::Null, json!(1), json!(9_999_999)] {
-            let said = call(
+            let output = call(
                 &mut kim,
                 function,
                 &order(&over(read.clone(), &json!({ "intent": number }))),
             )
             .await;
-            assert_is(&said, "refused", "no such intent");
+            assert_is(&output, "refused", "no such intent");
         }
         let real = intent(&mut kim, action, &read).await;
         for (forged, why) in [
@@ -288,7 +288,7 @@ async fn a_forged_order_is_refused_by_the_server() {
 }
 
 #[tokio::test]
-async fn an_old_picture_or_somebody_elses_look_up_is_no_ground_to_act_on() {
+async fn an_old_snapshot_or_somebody_elses_look_up_is_no_ground_to_act_on() {
     let mut ground = Ground::new(Tables::Installed).await;
     let login = ground
         .database
@@ -559,7 +559,7 @@ async fn in_production_rights_that_are_not_known_are_too_many() {
 #[tokio::test]
 async fn when_console_and_database_disagree_about_the_environment_the_console_reads() {
     let ground = Ground::new(Tables::Installed).await;
-    for (name, kind, said) in [
+    for (name, kind, output) in [
         (
             "prod",
             EnvironmentKind::Demo,
@@ -583,7 +583,7 @@ async fn when_console_and_database_disagree_about_the_environment_the_console_re
                 .unwrap()
                 .read_only
                 .as_deref(),
-            Some(said)
+            Some(output)
         );
     }
 }

@@ -23,7 +23,7 @@ use ratatui::buffer::Buffer;
 use unicode_width::UnicodeWidthChar as _;
 
 use crate::support::console::Console;
-use crate::support::picture::{draw, picture, words};
+use crate::support::rendered::{draw, rendered, words};
 use crate::support::scenario::{
     self, calm, hostile, incident, nothing_known, record, record_facts,
 };
@@ -130,7 +130,7 @@ fn late_standby() -> Snapshot {
 }
 
 /// Another database shares the provider, and does not answer.
-fn beside_a_silent_one() -> Snapshot {
+fn with_an_unreachable_database() -> Snapshot {
     let (mut snapshot, why) = (
         calm(),
         "charges that may be of us, whose database cannot be read",
@@ -170,7 +170,7 @@ fn payments_only() -> Snapshot {
         Signal::Stuck,
         Signal::Outbox,
         Signal::Webhooks,
-        Signal::HandedOver,
+        Signal::Escalated,
     ] {
         snapshot
             .signals_off
@@ -513,7 +513,7 @@ const SCENES: &[Scene] = &[
         Console::with(late_standby(), look, Acting::On)
     }),
     ("overview beside a silent database", |look| {
-        Console::with(beside_a_silent_one(), look, Acting::On)
+        Console::with(with_an_unreachable_database(), look, Acting::On)
     }),
     ("ticket, for support", |look| {
         habits::of_team(
@@ -566,7 +566,7 @@ const MAIN: [&str; 9] = [
 
 fn check(name: &str, mut console: Console) {
     console.send(Msg::Resized(80, 24));
-    let small = picture(&console.model, 80, 24, console.now);
+    let small = rendered(&console.model, 80, 24, console.now);
     console.send(Msg::Resized(130, 36));
     let text = format!(
         "{small}\n{}",
@@ -600,11 +600,11 @@ fn the_main_scenes_look_as_they_did_in_the_other_looks() {
 
 #[test]
 fn every_theme_says_the_same_words() {
-    let said =
+    let output =
         |(name, console): (_, Console)| (name, words(&draw(&console.model, 130, 36, console.now)));
     for theme in ["light", "mono"] {
         for (other, dark) in scenes(theme, 130, 36).zip(scenes("dark", 130, 36)) {
-            assert_eq!(said(other), said(dark), "{theme}");
+            assert_eq!(output(other), output(dark), "{theme}");
         }
     }
 }
@@ -682,7 +682,7 @@ fn every_size_draws_and_no_cell_is_active_or_invisible() {
 }
 
 #[test]
-fn the_picture_is_the_same_twice() {
+fn the_screen_is_the_same_twice() {
     for ((name, first), (_, second)) in scenes("dark", 80, 24).zip(scenes("dark", 80, 24)) {
         assert_eq!(
             draw(&first.model, 80, 24, first.now),

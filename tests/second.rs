@@ -7,27 +7,27 @@ use console::keys::key::{Chord, Key, every_key};
 use console::keys::keymap::KEYMAP;
 
 use crate::support::console::Console;
-use crate::support::picture::{draw, has_text, words};
+use crate::support::rendered::{draw, has_text, words};
 
-fn picture(console: &Console) -> String {
+fn rendered(console: &Console) -> String {
     words(&draw(&console.model, 100, 40, console.now))
 }
 
 #[track_caller]
 fn shows(console: &Console, text: &str) {
-    let picture = picture(console);
+    let rendered = rendered(console);
     assert!(
-        has_text(&picture, text),
-        "not on screen: {text:?}\n{picture}"
+        has_text(&rendered, text),
+        "not on screen: {text:?}\n{rendered}"
     );
 }
 
 #[track_caller]
 fn shows_not(console: &Console, text: &str) {
-    let picture = picture(console);
+    let rendered = rendered(console);
     assert!(
-        !has_text(&picture, text),
-        "should not be on screen: {text:?}\n{picture}"
+        !has_text(&rendered, text),
+        "should not be on screen: {text:?}\n{rendered}"
     );
 }
 

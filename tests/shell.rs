@@ -6,8 +6,8 @@ use std::time::Duration;
 use console::effect::ExportFile;
 use crossterm::event::{Event, KeyCode, KeyEvent, KeyEventKind, KeyModifiers};
 use unstuck::shell::export::write_into;
-use unstuck::shell::film::{Film, Piece, header};
 use unstuck::shell::input::{Input, translate};
+use unstuck::shell::recording::{ConsoleRecording, Piece, header};
 
 fn file(name: &str) -> ExportFile {
     ExportFile {
@@ -21,8 +21,8 @@ fn what_is_there_is_never_touched() {
     let folder = tempfile::tempdir().expect("a folder");
     std::fs::write(folder.path().join("a.md"), "mine").expect("a file");
     std::os::unix::fs::symlink("/nowhere", folder.path().join("a-2.md")).expect("a link");
-    let said = write_into(folder.path(), &[file("a.md"), file("b.csv")]);
-    assert!(said.contains("a-3.md, b.csv"), "{said}");
+    let output = write_into(folder.path(), &[file("a.md"), file("b.csv")]);
+    assert!(output.contains("a-3.md, b.csv"), "{output}");
     assert_eq!(
         std::fs::read_to_string(folder.path().join("a.md")).expect("a file"),
         "mine"
@@ -38,8 +38,8 @@ fn what_is_there_is_never_touched() {
 fn a_name_with_a_folder_in_it_is_refused() {
     let folder = tempfile::tempdir().expect("a folder");
     for name in ["../a.md", "/tmp/a.md", "b/c.md", ".."] {
-        let said = write_into(folder.path(), &[file(name)]);
-        assert!(said.starts_with("Nothing was written"), "{said}");
+        let output = write_into(folder.path(), &[file(name)]);
+        assert!(output.starts_with("Nothing was written"), "{output}");
     }
 }
 
@@ -78,9 +78,9 @@ fn ctrl_z_suspends() {
 }
 
 #[test]
-fn a_film_is_read_as_it_was_written() {
+fn a_recording_is_read_as_it_was_written() {
     let piece = |ms, piece| (Duration::from_millis(ms), piece);
-    let film = Film {
+    let recording = ConsoleRecording {
         size: (80, 24),
         pieces: vec![
             piece(0, Piece::Output("\u{1b}[2Jhello".to_owned())),
@@ -89,17 +89,17 @@ fn a_film_is_read_as_it_was_written() {
         ],
         broken_at: None,
     };
-    assert_eq!(Film::read(&film.text()), Some(film));
+    assert_eq!(ConsoleRecording::read(&recording.text()), Some(recording));
 }
 
 #[test]
-fn a_film_is_read_as_far_as_it_goes() {
+fn a_recording_is_read_as_far_as_it_goes() {
     let text = format!(
         "{}\n[0.1, \"o\", \"a\"]\n[0.2, \"m\", \"mark\"]\n[0.3, \"o\", \"b",
         header((80, 24))
     );
-    let film = Film::read(&text).unwrap();
-    assert_eq!((film.pieces.len(), film.broken_at), (1, Some(4)));
+    let recording = ConsoleRecording::read(&text).unwrap();
+    assert_eq!((recording.pieces.len(), recording.broken_at), (1, Some(4)));
     for other in [
         "",
         "hello",
@@ -107,8 +107,8 @@ fn a_film_is_read_as_far_as_it_goes() {
         "{\"version\": 3, \"width\": 80, \"height\": 24}",
         "{\"format\":\"unstuck recording\"}",
     ] {
-        assert_eq!(Film::read(other), None, "{other}");
+        assert_eq!(ConsoleRecording::read(other), None, "{other}");
     }
     let odd = format!("{}\n[-1.0, \"o\", \"a\"]\n", header((80, 24)));
-    assert_eq!(Film::read(&odd).unwrap().broken_at, Some(2));
+    assert_eq!(ConsoleRecording::read(&odd).unwrap().broken_at, Some(2));
 }

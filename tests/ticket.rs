@@ -8,8 +8,8 @@ use triage::verdict::Verdict;
 
 use crate::support::console::Console;
 use crate::support::desk::{Desk, ambiguous, candidate, case, oldest, unasked};
-use crate::support::filmed::Filmed;
-use crate::support::picture::{draw, has_text, words};
+use crate::support::recorded::RecordedConsole;
+use crate::support::rendered::{draw, has_text, words};
 use crate::support::scenario::{facts, incident};
 
 const NOT_ASKED: &str = "The provider was not asked or did not respond";
@@ -80,25 +80,25 @@ pub fn hostile(look: &str) -> Console {
     console
 }
 
-fn picture(console: &Console, width: u16, height: u16) -> String {
+fn rendered(console: &Console, width: u16, height: u16) -> String {
     words(&draw(&console.model, width, height, console.now))
 }
 
 #[track_caller]
 fn shows(console: &Console, text: &str) {
-    let picture = picture(console, 80, 60);
+    let rendered = rendered(console, 80, 60);
     assert!(
-        has_text(&picture, text),
-        "not on screen: {text:?}\n{picture}"
+        has_text(&rendered, text),
+        "not on screen: {text:?}\n{rendered}"
     );
 }
 
 #[track_caller]
 fn shows_not(console: &Console, text: &str) {
-    let picture = picture(console, 80, 60);
+    let rendered = rendered(console, 80, 60);
     assert!(
-        !has_text(&picture, text),
-        "should not be on screen: {text:?}\n{picture}"
+        !has_text(&rendered, text),
+        "should not be on screen: {text:?}\n{rendered}"
     );
 }
 
@@ -113,7 +113,7 @@ fn verdict(console: &Console) -> Verdict {
 }
 
 #[test]
-fn a_pasted_message_of_several_lines_is_one_question() {
+fn a_pasted_message_of_several_lines_is_one_search() {
     let mut console = with("dark", Desk::telling("twice"), Acting::On);
     console.keys("7");
     shows(&console, "Type or paste an order");
@@ -203,7 +203,7 @@ fn nothing_found_is_not_nothing_charged() {
 }
 
 #[test]
-fn an_answer_to_an_older_question_is_dropped() {
+fn an_answer_to_an_older_search_is_dropped() {
     let mut console = with("dark", Desk::telling("twice"), Acting::On);
     console.keys("7/ord_88213");
     let wish = |console: &mut Console| {
@@ -211,7 +211,7 @@ fn an_answer_to_an_older_question_is_dropped() {
         console.send(Msg::Key(chord));
     };
     wish(&mut console);
-    let old = console::effect::Question(0);
+    let old = console::effect::SearchNumber(0);
     console.send(Msg::Ticket(console::msg::TicketMsg::Found(old, Ok(vec![]))));
     shows(&console, "i searching");
     console.settle();
@@ -244,7 +244,7 @@ fn the_verdict_of_a_record_is_one_key_away_from_every_list_and_from_the_record()
 }
 
 #[test]
-fn what_is_copied_is_what_may_be_said_in_the_language_on_screen() {
+fn what_is_copied_is_what_may_be_reported_in_the_language_on_screen() {
     let mut console = answered("dark", "hold");
     shows(
         &console,
@@ -272,14 +272,14 @@ fn what_is_copied_is_what_may_be_said_in_the_language_on_screen() {
 }
 
 #[test]
-fn an_answer_that_is_not_carried_promises_nothing_and_says_hand_over() {
+fn an_answer_that_is_not_carried_promises_nothing_and_says_to_escalate() {
     let mut console = answered("dark", "contradiction");
     shows(&console, "SURE?   LOW: ");
     shows(&console, "NEXT    Press a, then h, to escalate");
     console.keys("y");
-    let said = console.copied.last().expect("a text").to_lowercase();
+    let output = console.copied.last().expect("a text").to_lowercase();
     for promise in ["refund", "charged once", "charged twice", "returned"] {
-        assert!(!said.contains(promise), "{said}");
+        assert!(!output.contains(promise), "{output}");
     }
     console.keys("ah");
     shows(&console, "Escalate");
@@ -443,7 +443,7 @@ fn the_export_is_three_files_with_nobody_in_them() {
 fn hostile_text_is_shown_safely_at_every_size() {
     let console = hostile("dark");
     for (width, height) in [(80, 24), (140, 40), (120, 30), (60, 20), (20, 5), (1, 1)] {
-        let shown = picture(&console, width, height);
+        let shown = rendered(&console, width, height);
         assert!(
             !shown.contains(['\u{1b}', '\u{202e}', '\u{9b}', '\u{0}']),
             "{shown}"
@@ -461,7 +461,7 @@ fn a_case_that_cannot_be_read_again_keeps_its_answer_and_says_so() {
 }
 
 #[test]
-fn a_film_shows_what_was_shown_and_nobodys_name() {
+fn a_recording_shows_what_was_shown_and_nobodys_name() {
     let mut console = Console::blank("dark", Acting::On);
     console.desk = Desk::telling("twice");
     for payment in console
@@ -481,14 +481,14 @@ fn a_film_shows_what_was_shown_and_nobodys_name() {
         "ord_88213",
         "order",
     )];
-    console.filmed = Some(Filmed::new(&console.model));
+    console.recorded = Some(RecordedConsole::new(&console.model));
     console.send(Msg::Resized(100, 32));
     console.send(Msg::Connected(Box::new(facts())));
     let mut snapshot = incident();
     if let payments::answer::Answer::Known { value, .. } = &mut snapshot.log {
         value.clear();
     }
-    if let payments::answer::Answer::Known { value, .. } = &mut snapshot.handed_over {
+    if let payments::answer::Answer::Known { value, .. } = &mut snapshot.escalated {
         value.clear();
     }
     console.poll(snapshot);
@@ -497,29 +497,29 @@ fn a_film_shows_what_was_shown_and_nobodys_name() {
     console.keys("<Esc>2").wait(1);
     console.keys("v");
     console.wait(1);
-    let filmed = console.filmed.take().expect("it was filmed");
+    let recorded = console.recorded.take().expect("it was filmed");
     assert!(
-        !filmed.text().contains("Scully"),
+        !recorded.text().contains("Scully"),
         "a customer's name is in the film"
     );
-    for (shown, film) in &filmed.pictures {
+    for (shown, recording) in &recorded.screenshots {
         assert_eq!(
-            words(film).replace("<customer 1>", "Dana Scully"),
+            words(recording).replace("<customer 1>", "Dana Scully"),
             words(shown)
         );
     }
 }
 
 #[test]
-fn what_support_types_is_not_in_a_film() {
+fn what_support_types_is_not_in_a_recording() {
     let mut console = Console::blank("dark", Acting::On);
-    console.filmed = Some(Filmed::new(&console.model));
+    console.recorded = Some(RecordedConsole::new(&console.model));
     console.keys("7/Scully");
     console.send(Msg::Paste(" Mulder".into()));
     console.keys("<Esc>");
     console.send(Msg::Paste("Skinner".into()));
     console.keys("<Enter>");
-    let text = console.filmed.take().expect("it was filmed").text();
+    let text = console.recorded.take().expect("it was filmed").text();
     for name in ["Scully", "Mulder", "Skinner"] {
         assert!(!text.contains(name), "{name}: {text}");
     }

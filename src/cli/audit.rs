@@ -119,7 +119,7 @@ fn unfinished(open: &Open, now: Instant) -> String {
         |at| {
             format!(
                 "unfinished for {}, since {}",
-                time::words(time::age(at, now)),
+                time::format_duration(time::age(at, now)),
                 stamp(at)
             )
         },

@@ -82,12 +82,12 @@ pub async fn watch(consoles: Vec<Console>, out: &mut Out<'_>) -> ExitCode {
     };
     let mut all: Vec<_> = consoles.into_iter().map(start).collect();
     while out.hearing() == Hearing::Listens {
-        for (polling, setup, said) in &mut all {
+        for (polling, setup, message) in &mut all {
             let Some(polled) = polling.latest.borrow().clone() else {
                 continue;
             };
             let (verdict, now) = (Verdict::new(None, polled.result, setup), clock::now().0);
-            if said.replace((verdict.status().level(), now.timestamp() / 60)) != *said {
+            if message.replace((verdict.status().level(), now.timestamp() / 60)) != *message {
                 out.line(&format!(
                     "{} {} {}",
                     time::clock(now),

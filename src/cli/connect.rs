@@ -147,7 +147,7 @@ pub fn consoles(
             let index = sharing.iter().position(|name| name == settings.name());
             let databases: Option<Vec<_>> = sharing.iter().map(named_store).collect();
             let why = match databases.zip(index) {
-                _ if !provider.can_sweep() => {
+                _ if !provider.can_reconcile_live() => {
                     format!("{} cannot list its charges by time", adapter.name)
                 }
                 Some((databases, index)) => {

@@ -6,7 +6,7 @@ use std::path::Path;
 use super::check;
 use super::out::{CommandResult, ExitCode, Failure, Out};
 use crate::cli::connect;
-use crate::shell::film::{CannotRecord, FilmFile};
+use crate::shell::recording::{CannotRecord, RecordingFile};
 use crate::shell::{open, terminal};
 use config::settings::Settings;
 use console::world::Acting;
@@ -61,7 +61,7 @@ pub async fn run(
     let opened = Box::pin(open::open(
         consoles,
         troubles.into_iter().next(),
-        film_file(record)?,
+        recording_file(record)?,
     ))
     .await;
     let way_out = if seat == Seat::Support {
@@ -81,7 +81,7 @@ pub async fn run(
         out.error(&format!(
             "{} of {id}: {}. For details, run unstuck audit export.",
             request.title(),
-            outcome.word()
+            outcome.as_str()
         ));
     }
     Ok(ExitCode::Ok)
@@ -91,7 +91,7 @@ pub async fn run(
 /// leaves no empty file.
 pub(crate) fn can_record(file: Option<&Path>) -> Result<(), Failure> {
     let Some(file) = file else { return Ok(()) };
-    FilmFile::free(file).map_err(|why| not_recorded(&why))?;
+    RecordingFile::free(file).map_err(|why| not_recorded(&why))?;
     if std::io::stdout().is_terminal() {
         Ok(())
     } else {
@@ -103,16 +103,16 @@ pub(crate) fn can_record(file: Option<&Path>) -> Result<(), Failure> {
 
 /// Creates the file for `--record` at the start, so that a failure is not discovered after the
 /// session.
-pub(crate) fn film_file(file: Option<&Path>) -> Result<Option<FilmFile>, Failure> {
-    file.map(FilmFile::create)
+pub(crate) fn recording_file(file: Option<&Path>) -> Result<Option<RecordingFile>, Failure> {
+    file.map(RecordingFile::create)
         .transpose()
         .map_err(|why| not_recorded(&why))
 }
 
 fn not_recorded(why: &CannotRecord) -> Failure {
-    let told = format!("--record: {why}");
+    let message = format!("--record: {why}");
     match why {
-        CannotRecord::Exists(_) => Failure::finding(told),
-        CannotRecord::Unwritable { .. } => Failure::not_known(told),
+        CannotRecord::Exists(_) => Failure::finding(message),
+        CannotRecord::Unwritable { .. } => Failure::not_known(message),
     }
 }

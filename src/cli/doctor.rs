@@ -186,7 +186,7 @@ async fn database(store: &PgStore, settings: &Settings) -> Vec<Finding> {
                 snapshot
                     .warnings
                     .into_iter()
-                    .map(|doubt| Finding::not_known(doubt.what, doubt.next)),
+                    .map(|warning| Finding::not_known(warning.what, warning.next)),
             );
             let fix = "check each of these settings in the configuration file, then remove it from \
              not_confirmed";

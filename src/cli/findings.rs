@@ -15,7 +15,7 @@ use engine::live::Cadence;
 use engine::observer::Depth;
 use guard::acknowledgement::{self, Subject};
 use guard::log::Outcome;
-use guard::plan::Words;
+use guard::plan::OperatorInput;
 use monitor::snapshot::Snapshot;
 use payments::live::{FindingKey, is_live_rule};
 use payments::policy::Context;
@@ -72,7 +72,7 @@ impl Compared {
     }
 
     /// Returns why there may be more findings than are listed.
-    fn doubt(&self) -> Option<String> {
+    fn warning(&self) -> Option<String> {
         if self.are_mismatches_truncated() {
             return Some("only the oldest settlement breaks were read".to_owned());
         }
@@ -81,11 +81,11 @@ impl Compared {
         }
         let rules = self.snapshot.rules.iter();
         let mut live = rules.filter(|report| is_live_rule(&report.rule.id));
-        let doubt = live.find_map(|report| match &report.state {
+        let warning = live.find_map(|report| match &report.state {
             RuleState::NotKnown { why } | RuleState::Off { why } => Some(why.clone()),
             RuleState::Holds { .. } | RuleState::Violated { .. } => None,
         });
-        doubt.or_else(|| Some(self.snapshot.reconciliation.unanswered()?.to_owned()))
+        warning.or_else(|| Some(self.snapshot.reconciliation.unanswered()?.to_owned()))
     }
 }
 
@@ -121,7 +121,7 @@ pub async fn list(
     if compared.iter().any(|one| one.subjects().next().is_some()) {
         return Ok(ExitCode::Finding);
     }
-    match compared.iter().find_map(Compared::doubt) {
+    match compared.iter().find_map(Compared::warning) {
         Some(why) => Err(Failure::no_answer(why)),
         None => Ok(ExitCode::Ok),
     }
@@ -144,7 +144,7 @@ fn print(database: &Compared, out: &mut Out<'_>) {
             out.line(&format!("{sentence}."));
         }
     }
-    if let (Some(_), Some(why)) = (database.subjects().next(), database.doubt()) {
+    if let (Some(_), Some(why)) = (database.subjects().next(), database.warning()) {
         out.line(&safe_text(&format!("There may be more findings: {why}")));
     }
 }
@@ -191,12 +191,12 @@ pub async fn acknowledge(
         role: facts.role.clone(),
         ..setup.context.clone()
     };
-    let words = Words {
+    let input = OperatorInput {
         reason: args.reason.clone(),
         ticket: args.ticket.clone(),
-        ..Words::default()
+        ..OperatorInput::default()
     };
-    let checked = acknowledgement::acknowledge(&subject, &words, &facts, &context)
+    let checked = acknowledgement::acknowledge(&subject, &input, &facts, &context)
         .map_err(|refused| Failure::finding(refused.to_string()))?;
     match store.acknowledge(checked).await {
         Outcome::Done { .. } => {

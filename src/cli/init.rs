@@ -23,7 +23,7 @@ use discover::{
 use mapping::Source;
 use monitor::snapshot::Signal;
 use payments::environment::Environment;
-use payments::time::{age, words};
+use payments::time::{age, format_duration};
 use pgconnect::Variable;
 use provider::Adapter;
 
@@ -271,7 +271,7 @@ async fn right_now(
 ) -> Result<(), Box<dyn std::error::Error>> {
     let store = connect::patient_store(settings)?;
     let snapshot = store.poll().await?;
-    let limit = words(settings.policy.stuck_after);
+    let limit = format_duration(settings.policy.stuck_after);
     for (signal, what) in [
         (Signal::Unknown, "payments open"),
         (Signal::Stuck, "keys in progress"),
@@ -283,11 +283,12 @@ async fn right_now(
             "Right now: {} {what} for more than {limit}",
             pulse.count
         )];
-        parts.extend(
-            pulse
-                .oldest
-                .map(|oldest| format!("the oldest for {}", words(age(oldest, snapshot.db_now)))),
-        );
+        parts.extend(pulse.oldest.map(|oldest| {
+            format!(
+                "the oldest for {}",
+                format_duration(age(oldest, snapshot.db_now))
+            )
+        }));
         parts.extend((!pulse.money.is_empty()).then(|| pulse.money.to_string()));
         out.line(&format!("{}.", parts.join(", ")));
     }
@@ -295,11 +296,11 @@ async fn right_now(
         .signals
         .unanswered()
         .map(|why| format!("The open payments could not be counted: {why}"));
-    let doubts = snapshot
+    let warnings = snapshot
         .warnings
         .iter()
-        .map(|doubt| format!("{} {}", doubt.what, doubt.next));
-    doubts
+        .map(|warning| format!("{} {}", warning.what, warning.next));
+    warnings
         .chain(failed)
         .chain(snapshot.remarks.clone())
         .for_each(|line| out.line(&line));

@@ -127,7 +127,7 @@ async fn print(
     out.block(script(mapping, variable).await?.with_roles(&suffix).text());
     if let (Some(name), Some(kind)) = (&common.environment, args.kind) {
         let name = named(Some(name))?;
-        let word = EnvironmentKind::from(kind).word();
+        let word = EnvironmentKind::from(kind).as_str();
         out.line("");
         out.line(
             &[
@@ -233,9 +233,9 @@ mod tests {
         )
         .await
         .unwrap();
-        let said = String::from_utf8(plain).unwrap();
-        assert!(said.starts_with(script));
-        assert!(said.ends_with("SELECT unstuck.set_environment('eu-1', 'staging');\n"));
+        let message = String::from_utf8(plain).unwrap();
+        assert!(message.starts_with(script));
+        assert!(message.ends_with("SELECT unstuck.set_environment('eu-1', 'staging');\n"));
     }
 
     #[tokio::test]

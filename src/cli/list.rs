@@ -10,7 +10,7 @@ use super::resume::{ADOPT, ADOPT_EXPLAINED};
 use crate::cli::connect;
 use config::settings::Settings;
 use engine::observer::{Depth, Observer};
-use guard::action::next_word;
+use guard::action::next_step_label;
 use guard::approval::{ResumeState, WAITING_FOR_SERVICE};
 use guard::plan::step_of;
 use guard::record_facts::RecordFacts;
@@ -118,11 +118,11 @@ fn next_from_facts(facts: &RecordFacts, context: &Context) -> &'static str {
     if facts.waiting_decision().is_some() {
         return WAITING_FOR_SERVICE;
     }
-    match facts.handed_back().map(|request| request.state) {
+    match facts.requested_retry().map(|request| request.state) {
         Some(ResumeState::Waiting) => "released",
         Some(ResumeState::Unanswered) => "UNCLAIMED",
         Some(ResumeState::Taken) => "claimed",
-        Some(_) | None => next_word(&step_of(facts, context).step),
+        Some(_) | None => next_step_label(&step_of(facts, context).step),
     }
 }
 
@@ -152,7 +152,7 @@ fn page(which: Which, rows: &[(&Record, &str)], at: Instant) -> Page {
         vec![
             record.id.scope.to_string(),
             record.id.key.to_string(),
-            time::words(time::age(record.created_at, at)),
+            time::format_duration(time::age(record.created_at, at)),
             or_dash(record.money.as_ref()),
             or_dash(record.payment.as_ref()),
             or_dash(record.order.as_ref()),

@@ -6,7 +6,7 @@ use std::path::Path;
 
 use super::args::Common;
 use super::out::{CommandResult, ExitCode, Failure, Out};
-use crate::shell::film::{self, CannotPlay, Film, Recording};
+use crate::shell::recording::{self, CannotPlay, ConsoleRecording, Recording};
 use crate::shell::replay;
 use config::settings;
 use console::ui::Look;
@@ -20,11 +20,13 @@ pub async fn run(
     out: &mut Out<'_>,
 ) -> CommandResult {
     let look = settings::look(&common.overrides(), None, variable)?;
-    let recording = film::load(file).map_err(|refused| match refused {
+    let recording = recording::load(file).map_err(|refused| match refused {
         CannotPlay::Unreadable { .. } | CannotPlay::NoFile(_) => {
             Failure::not_known(refused.to_string())
         }
-        CannotPlay::NoFilm(_) | CannotPlay::TooLarge(_) => Failure::finding(refused.to_string()),
+        CannotPlay::NotARecording(_) | CannotPlay::TooLarge(_) => {
+            Failure::finding(refused.to_string())
+        }
     })?;
     let broken_at = match recording {
         Recording::Transcript(transcript) if !std::io::stdout().is_terminal() => {
@@ -33,8 +35,8 @@ pub async fn run(
             }
             transcript.broken_at
         }
-        Recording::Transcript(transcript) => play(transcript.into_film(), &look).await?,
-        Recording::Film(film) => play(film, &look).await?,
+        Recording::Transcript(transcript) => play(transcript.into_recording(), &look).await?,
+        Recording::ConsoleRecording(console_recording) => play(console_recording, &look).await?,
     };
     if let Some(line) = broken_at {
         out.line(&format!(
@@ -45,9 +47,9 @@ pub async fn run(
 }
 
 /// Plays a film, and returns the number of its first damaged line.
-async fn play(film: Film, look: &Look) -> Result<Option<usize>, Failure> {
-    let broken_at = film.broken_at;
-    let played = replay::play(film, look).await;
+async fn play(recording: ConsoleRecording, look: &Look) -> Result<Option<usize>, Failure> {
+    let broken_at = recording.broken_at;
+    let played = replay::play(recording, look).await;
     played.map_err(|error| Failure::not_known(format!("The terminal cannot be used: {error}")))?;
     Ok(broken_at)
 }

@@ -34,7 +34,7 @@ pub struct Place<'s, T> {
     /// The best possible exit code. It is "not known" while another database may have more.
     pub at_best: ExitCode,
     /// A message for each database that did not respond.
-    pub silent: Vec<String>,
+    pub unreachable: Vec<String>,
 }
 
 /// Searches all databases. Results are never merged, because the same id in another database
@@ -44,12 +44,12 @@ pub async fn find<'s, T>(
     out: &mut Out<'_>,
     ask: impl AsyncFn(&Settings) -> Found<T>,
 ) -> Found<Place<'s, T>> {
-    let (mut places, mut silent) = (Vec::new(), Vec::new());
+    let (mut places, mut unreachable) = (Vec::new(), Vec::new());
     for (settings, answer) in all.iter().zip(answers(all, out, ask).await) {
         match answer {
             Found::Here(found) => places.push((settings, found)),
-            Found::NotKnown(why) if all.len() == 1 => silent.push(why),
-            Found::NotKnown(why) => silent.push(format!("{}: {why}", settings.name())),
+            Found::NotKnown(why) if all.len() == 1 => unreachable.push(why),
+            Found::NotKnown(why) => unreachable.push(format!("{}: {why}", settings.name())),
             Found::Nothing => {}
         }
     }
@@ -59,8 +59,8 @@ pub async fn find<'s, T>(
         .collect::<Vec<_>>()
         .join(", ");
     match (places.pop(), places.is_empty()) {
-        (None, _) if silent.is_empty() => Found::Nothing,
-        (None, _) => Found::NotKnown(silent.join("\n")),
+        (None, _) if unreachable.is_empty() => Found::Nothing,
+        (None, _) => Found::NotKnown(unreachable.join("\n")),
         (Some(_), false) => Found::NotKnown(format!(
             "There are matches in several databases ({names}), which may belong to different \
              customers. Choose one with -e NAME."
@@ -69,11 +69,11 @@ pub async fn find<'s, T>(
             if all.len() > 1 {
                 out.error(&format!("Found in {names}."));
             }
-            for why in &mut silent {
+            for why in &mut unreachable {
                 why.insert_str(0, "NOT KNOWN whether there are more matches in ");
                 out.error(why);
             }
-            let at_best = if silent.is_empty() {
+            let at_best = if unreachable.is_empty() {
                 ExitCode::Ok
             } else {
                 ExitCode::NotKnown
@@ -82,7 +82,7 @@ pub async fn find<'s, T>(
                 found,
                 settings,
                 at_best,
-                silent,
+                unreachable,
             })
         }
     }
@@ -98,7 +98,7 @@ async fn answers<T>(
         .iter()
         .map(async |one| (one.name(), ask(one).await))
         .collect();
-    let (mut answers, waited, mut told) = (BTreeMap::new(), clock::stopwatch(), 0);
+    let (mut answers, waited, mut message) = (BTreeMap::new(), clock::stopwatch(), 0);
     while !asked.is_empty()
         && !answers
             .values()
@@ -106,7 +106,7 @@ async fn answers<T>(
     {
         if let Some(next) = clock::within(MEANWHILE, asked.next()).await {
             answers.extend(next);
-        } else if std::mem::replace(&mut told, answers.len()) < answers.len() {
+        } else if std::mem::replace(&mut message, answers.len()) < answers.len() {
             let waiting = all
                 .iter()
                 .map(Settings::name)

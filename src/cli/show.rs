@@ -27,9 +27,9 @@ pub async fn run(args: &ShowArgs, all: &[Settings], out: &mut Out<'_>) -> Comman
     };
     let Place {
         found: Read {
-            dossier,
+            record_facts,
             triage,
-            doubt,
+            warning,
         },
         settings,
         at_best,
@@ -45,70 +45,70 @@ pub async fn run(args: &ShowArgs, all: &[Settings], out: &mut Out<'_>) -> Comman
             return Err(Failure::finding(why));
         }
     };
-    let decision = plan::step_of(&dossier, &settings.context());
+    let decision = plan::step_of(&record_facts, &settings.context());
     if args.json {
-        out.json(&as_json(&dossier, &decision, triage.as_ref()));
+        out.json(&as_json(&record_facts, &decision, triage.as_ref()));
     } else {
-        out.block(&text::page(&dossier, &decision, triage.as_ref()).plain());
+        out.block(&text::page(&record_facts, &decision, triage.as_ref()).plain());
     }
-    doubt.map_or(Ok(at_best), |doubt| Err(doubt.into()))
+    warning.map_or(Ok(at_best), |warning| Err(warning.into()))
 }
 
 struct Read {
-    dossier: RecordFacts,
+    record_facts: RecordFacts,
     triage: Option<Triage>,
     /// A data warning: the reason why the record that was read may be out of date.
-    doubt: Option<StoreError>,
+    warning: Option<StoreError>,
 }
 
 /// Reads the record and the triage case of its order. If the mapping cannot provide a case, there
 /// is no verdict.
 async fn read(id: &RecordId, settings: &Settings) -> Result<Option<Read>, Failure> {
     let store = &connect::patient_store(settings)?;
-    let (dossier, doubt) = (
+    let (record_facts, warning) = (
         store.record_facts(id).await?,
         store.sees_all_rows().await.err(),
     );
-    let Some(dossier) = dossier else {
-        let not_known = |doubt| {
+    let Some(record_facts) = record_facts else {
+        let not_known = |warning| {
             Failure::no_answer(format!(
-                "it is not certain whether record {id} exists. {doubt}"
+                "it is not certain whether record {id} exists. {warning}"
             ))
         };
-        return doubt.map_or(Ok(None), |doubt| Err(not_known(doubt)));
+        return warning.map_or(Ok(None), |warning| Err(not_known(warning)));
     };
     let inquiry = match Inquiry::read(store, std::slice::from_ref(id)).await {
         Err(StoreError::CannotAnswer { .. }) => None,
         other => other?,
     };
     Ok(Some(Read {
-        dossier,
+        record_facts,
         triage: inquiry.map(|inquiry| inquiry.answer(&settings.context()).1),
-        doubt,
+        warning,
     }))
 }
 
 /// Returns the record as one JSON object. Unknown values are null.
-fn as_json(dossier: &RecordFacts, decision: &Decision, triage: Option<&Triage>) -> Value {
+fn as_json(record_facts: &RecordFacts, decision: &Decision, triage: Option<&Triage>) -> Value {
     json!({
         "verdict": triage.map(|is| is.verdict),
         "next": triage.map(|is| is.next),
         "confidence": triage.map(|is| is.confidence),
         "because": triage.map(|is| &is.because),
         "order_code": triage.and_then(|is| is.orders.first()?.order_code.as_ref()),
-        "as_of": dossier.at,
-        "environment": dossier.environment,
-        "record": dossier.detail.record,
-        "provider_key": dossier.detail.provider_key,
-        "fingerprint": dossier.detail.fingerprint,
-        "response_code": dossier.detail.response_code,
-        "last_attempt_at": dossier.detail.last_attempt_at,
-        "ref_owner": dossier.detail.ref_owner,
-        "siblings": dossier.detail.siblings,
-        "evidence": dossier.evidence,
-        "timeline": dossier.timeline.value(),
-        "timeline_not_known": dossier.timeline.why_not(),
-        "waiting_for_service": dossier.waiting_decision().map(|waiting| json!({
+        "as_of": record_facts.at,
+        "environment": record_facts.environment,
+        "record": record_facts.detail.record,
+        "provider_key": record_facts.detail.provider_key,
+        "fingerprint": record_facts.detail.fingerprint,
+        "response_code": record_facts.detail.response_code,
+        "last_attempt_at": record_facts.detail.last_attempt_at,
+        "ref_owner": record_facts.detail.ref_owner,
+        "siblings": record_facts.detail.siblings,
+        "evidence": record_facts.evidence,
+        "timeline": record_facts.timeline.value(),
+        "timeline_not_known": record_facts.timeline.why_not(),
+        "waiting_for_service": record_facts.waiting_decision().map(|waiting| json!({
             "decision": waiting.number,
             "action": waiting.action,
             "provider_ref": waiting.provider_ref,
@@ -116,7 +116,7 @@ fn as_json(dossier: &RecordFacts, decision: &Decision, triage: Option<&Triage>) 
         })),
         "next_step": {
             "row": decision.row,
-            "word": action::next_word(&decision.step),
+            "word": action::next_step_label(&decision.step),
             "title": action::resume_title(&decision.step),
             "says": text::step(&decision.step),
             "step": decision.step,

@@ -39,7 +39,9 @@ pub fn from_bundle(
     out: &mut Out<'_>,
 ) -> CommandResult {
     let read = open_bundle::read(file).map_err(Failure::no_answer)?;
-    read.passed_over.iter().for_each(|said| out.error(said));
+    read.passed_over
+        .iter()
+        .for_each(|message| out.error(message));
     let language = languages.find(&args.language).map_err(Failure::not_known)?;
     answer(
         args,
@@ -108,20 +110,23 @@ pub async fn run(
             found,
             settings,
             at_best,
-            silent,
-        }) => found.map(|found| (found, settings, at_best, silent)),
+            unreachable,
+        }) => found.map(|found| (found, settings, at_best, unreachable)),
         Found::Nothing => Err(gap
             .into_inner()
             .unwrap_or_else(|| Refused::Nothing(what.to_owned()))),
         Found::NotKnown(why) => Err(Refused::NotKnown(why)),
     };
-    let (gathered, settings, at_best, silent) = found.map_err(|refused| {
+    let (gathered, settings, at_best, unreachable) = found.map_err(|refused| {
         if args.form.json {
             out.json(&no_answer(what, &refused, language));
         }
         refused.into_failure()
     })?;
-    gathered.unanswered.iter().for_each(|said| out.error(said));
+    gathered
+        .unanswered
+        .iter()
+        .for_each(|message| out.error(message));
     let place = if all.len() > 1 {
         format!(" -e {}", settings.name())
     } else {
@@ -140,7 +145,7 @@ pub async fn run(
         None => answer(
             args,
             &gathered.case,
-            &silent,
+            &unreachable,
             language,
             &(gathered.link() + &place),
             out,
@@ -149,12 +154,12 @@ pub async fn run(
     Ok(if code == ExitCode::Ok { at_best } else { code })
 }
 
-/// Prints the verdict in the requested format. `silent` has a message for each database that did
+/// Prints the verdict in the requested format. `unreachable` has a message for each database that did
 /// not respond.
 fn answer(
     args: &TriageArgs,
     case: &Case,
-    silent: &[String],
+    unreachable: &[String],
     language: &Language,
     link: &str,
     out: &mut Out<'_>,
@@ -164,7 +169,7 @@ fn answer(
     }
     let masked = case.clone().masked();
     let mut is = verdict::judge(&masked);
-    is.missing.extend_from_slice(silent);
+    is.missing.extend_from_slice(unreachable);
     if args.form.json {
         out.json(&as_json(&masked, &is, language, &[]));
     } else if args.form.md {
@@ -174,8 +179,8 @@ fn answer(
         let order = is.order_labels().map(|order| format!(" Order: {order}."));
         let subtitle = format!(
             "Verdict: {}. Confidence: {}.{}",
-            is.verdict.word(),
-            is.confidence.word(),
+            is.verdict.as_str(),
+            is.confidence.as_str(),
             order.unwrap_or_default()
         );
         out.block(&svg(&Lanes::from_case(&masked), &title, &subtitle));
@@ -218,7 +223,7 @@ fn as_json(case: &Case, is: &Triage, language: &Language, candidates: &[Candidat
         "because": is.because,
         "missing": is.missing,
         "too_much": is.too_much,
-        "give_back": is.give_back().collect::<Vec<_>>(),
+        "give_back": is.to_refund().collect::<Vec<_>>(),
     })
 }
 

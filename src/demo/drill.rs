@@ -77,7 +77,7 @@ pub fn after(model: &Model, world: &World) -> Option<String> {
         model.delete_presses,
         clock::now(),
     )?;
-    if let Some(story) = world.told() {
+    if let Some(story) = world.reported() {
         let truth = |record| {
             truth(
                 record,
@@ -199,16 +199,16 @@ mod tests {
             currency: "EUR",
             truth: demo::incident::Truth::Charged,
         };
-        let said = truth(&record, Stands::Stuck, 1);
+        let message = truth(&record, Stands::Stuck, 1);
         assert_eq!(
-            said,
+            message,
             "shop/k1 EUR 12.50: 1 charge that succeeded or may still succeed; still stuck"
         );
-        let said = truth(&record, Stands::NotKnown, 2);
+        let message = truth(&record, Stands::NotKnown, 2);
         assert!(
-            said.contains("2 charges")
-                && said.contains("NOT KNOWN whether the record is still stuck"),
-            "{said}"
+            message.contains("2 charges")
+                && message.contains("NOT KNOWN whether the record is still stuck"),
+            "{message}"
         );
     }
 
@@ -216,8 +216,8 @@ mod tests {
     fn a_debrief_overwrites_nothing() {
         let folder = tempfile::tempdir().unwrap();
         let file = folder.path().join("debrief.md");
-        let (mut said, mut complained) = (Vec::new(), Vec::new());
-        let mut out = Out::new(&mut said, &mut complained);
+        let (mut message, mut complained) = (Vec::new(), Vec::new());
+        let mut out = Out::new(&mut message, &mut complained);
         assert!(can_debrief(Some(&file)).is_ok());
         assert_eq!(print("# Debrief\n", Some(&file), &mut out), ExitCode::Ok);
         assert_eq!(

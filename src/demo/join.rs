@@ -6,7 +6,7 @@ use std::path::Path;
 
 use super::Seat;
 use crate::cli::args::Common;
-use crate::cli::console::{can_record, film_file};
+use crate::cli::console::{can_record, recording_file};
 use crate::cli::out::{CommandResult, ExitCode, Failure};
 use config::settings;
 use console::world::SecondOperator;
@@ -50,11 +50,11 @@ pub async fn run(directory: &Path, common: &Common, variable: Variable<'_>) -> C
             "The approver's console needs a terminal.",
         ));
     }
-    let film = film_file(record)?;
+    let recording = recording_file(record)?;
     let opened = Box::pin(crate::shell::open::open(
         vec![console],
         Some(greeting),
-        film,
+        recording,
     ))
     .await;
     opened.map_err(|error| Failure::not_known(format!("The terminal cannot be used: {error}")))?;

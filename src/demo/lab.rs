@@ -146,7 +146,7 @@ fn cell(row: &Row, which: Which, ended: &Ended) -> Value {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use demo::verify::Seen;
+    use demo::verify::Observations;
 
     #[test]
     fn the_exit_code_says_what_is_certain_first() {
@@ -158,8 +158,8 @@ mod tests {
             (tally.code().number(), tally.sentence())
         };
         let (fine, other) = (
-            Ended::AsExpected(Seen(vec![])),
-            Ended::Differs(Seen(vec![])),
+            Ended::AsExpected(Observations(vec![])),
+            Ended::Differs(Observations(vec![])),
         );
         let not_run = Ended::NotRun("no server".to_owned());
         assert_eq!(

@@ -210,8 +210,8 @@ async fn write_report(worker: &Worker, range: Window, snapshot: &Snapshot) -> St
 
 async fn read_for_ticket(worker: Worker, request: TicketWish) -> Msg {
     match request {
-        TicketWish::Find(question, term) => Msg::Ticket(TicketMsg::Found(
-            question,
+        TicketWish::Find(search_number, term) => Msg::Ticket(TicketMsg::Found(
+            search_number,
             worker.find_with_providers(&term).await,
         )),
         TicketWish::Case(id) => {

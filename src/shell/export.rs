@@ -21,7 +21,7 @@ pub async fn write(files: Vec<ExportFile>) -> String {
     };
     // A slow disk must not delay the console's other tasks.
     match tokio::task::spawn_blocking(move || write_into(&folder, &files)).await {
-        Ok(said) => said,
+        Ok(message) => message,
         Err(_) => "The export crashed, so its result is NOT KNOWN. For details, see the log file \
          (--log FILE)."
             .to_owned(),
@@ -38,7 +38,7 @@ pub fn write_into(folder: &Path, files: &[ExportFile]) -> String {
                 let before = if written.is_empty() {
                     "Nothing was written".to_owned()
                 } else {
-                    said(folder, &written)
+                    message(folder, &written)
                 };
                 return format!("{before}; {} cannot be written: {why}.", file.name);
             }
@@ -46,11 +46,11 @@ pub fn write_into(folder: &Path, files: &[ExportFile]) -> String {
     }
     format!(
         "{}. Only you can read it, and customers' details are masked.",
-        said(folder, &written)
+        message(folder, &written)
     )
 }
 
-fn said(folder: &Path, written: &[PathBuf]) -> String {
+fn message(folder: &Path, written: &[PathBuf]) -> String {
     let names: Vec<String> = written
         .iter()
         .filter_map(|path| Some(path.file_name()?.to_string_lossy().into_owned()))

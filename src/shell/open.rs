@@ -7,8 +7,8 @@ use futures_util::{StreamExt as _, stream};
 use tokio::sync::mpsc;
 
 use super::act::EffectRunner;
-use super::film::FilmFile;
 use super::poll;
+use super::recording::RecordingFile;
 use super::run::Session;
 use super::terminal::Screen;
 use console::fleet::Fleet;
@@ -35,7 +35,7 @@ pub struct Console {
 pub async fn open(
     consoles: Vec<Console>,
     mut greeting: Option<String>,
-    mut file: Option<FilmFile>,
+    mut file: Option<RecordingFile>,
 ) -> io::Result<Vec<Model>> {
     let screen = Screen::enter()?;
     let fleet = Fleet::new(
@@ -44,7 +44,7 @@ pub async fn open(
             .map(|console| Model::new(console.setup.clone()))
             .collect(),
     );
-    let (mut runners, mut heard, mut film) = (Vec::new(), Vec::new(), None);
+    let (mut runners, mut received, mut recording) = (Vec::new(), Vec::new(), None);
     for (
         place,
         Console {
@@ -55,7 +55,7 @@ pub async fn open(
     ) in consoles.into_iter().enumerate()
     {
         let (msgs, mut answers) = mpsc::channel(ANSWERS);
-        film = film.or_else(|| Some(file.take()?.begin(&setup, msgs.clone())));
+        recording = recording.or_else(|| Some(file.take()?.begin(&setup, msgs.clone())));
         observer.store().set_attention(
             fleet
                 .consoles
@@ -84,7 +84,7 @@ pub async fn open(
         });
         let answers = stream::iter(greeting.take().map(Msg::Notice))
             .chain(stream::poll_fn(move |task| answers.poll_recv(task)));
-        heard.push(
+        received.push(
             stream::select(answers, polls)
                 .map(move |msg| (place, msg))
                 .boxed(),
@@ -94,8 +94,8 @@ pub async fn open(
         fleet,
         screen,
         runners,
-        film,
+        recording,
     }
-    .run(stream::select_all(heard))
+    .run(stream::select_all(received))
     .await
 }

@@ -34,7 +34,7 @@ pub fn sheet(found: &Refunds) -> Sheet {
 
 /// Returns the sheet, and a second file with the uncertain orders if there are any.
 pub fn files(found: &Refunds, now: Now) -> Vec<ExportFile> {
-    let doubts = Sheet::new(
+    let warnings = Sheet::new(
         "in-doubt",
         "order",
         found
@@ -42,12 +42,15 @@ pub fn files(found: &Refunds, now: Now) -> Vec<ExportFile> {
             .iter()
             .map(|order| vec![order.clone()]),
     );
-    let doubts = doubts.files(now).into_iter().take(doubts.rows.len().min(1));
+    let warnings = warnings
+        .files(now)
+        .into_iter()
+        .take(warnings.rows.len().min(1));
     sheet(found)
         .files(now)
         .into_iter()
         .take(1)
-        .chain(doubts)
+        .chain(warnings)
         .collect()
 }
 
@@ -63,12 +66,12 @@ pub fn sentence(found: &Refunds, covered: &OtherCustomers) -> String {
             why.trim_end_matches('.')
         ),
     };
-    let (count, doubts) = (found.rows().len(), found.left_out(LeftOut::InDoubt).len());
+    let (count, warnings) = (found.rows().len(), found.left_out(LeftOut::InDoubt).len());
     let sum = if count == 0 {
         String::new()
     } else {
         format!(", {}", found.sum())
     };
     let plural = if count == 1 { "" } else { "s" };
-    format!("{count} charge{plural} to refund{sum}; {doubts} uncertain and left out.{more}")
+    format!("{count} charge{plural} to refund{sum}; {warnings} uncertain and left out.{more}")
 }

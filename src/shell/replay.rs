@@ -9,8 +9,8 @@ use ratatui::Frame;
 use ratatui::layout::Rect;
 use tokio::time::Instant;
 
-use super::film::{Film, Piece};
 use super::input::{self, Input};
+use super::recording::{ConsoleRecording, Piece};
 use super::signals::{self, Ending};
 use super::terminal::Screen;
 use console::keys::key::Chord;
@@ -27,8 +27,8 @@ const TICK: Duration = Duration::from_millis(50);
 const LARGEST: (u16, u16) = (500, 200);
 
 /// Plays a recording until the user quits. It fails only if the terminal does.
-pub async fn play(film: Film, look: &Look) -> io::Result<()> {
-    let mut player = Player::new(film);
+pub async fn play(recording: ConsoleRecording, look: &Look) -> io::Result<()> {
+    let mut player = Player::new(recording);
     let mut screen = Screen::enter()?;
     let mut ending = Ending::listen()?;
     let mut input = input::listen();
@@ -74,7 +74,7 @@ enum Playing {
 
 /// A recording and the current position in it.
 struct Player {
-    film: Film,
+    recording: ConsoleRecording,
     screen: vt100::Parser,
     next: usize,
     at: Duration,
@@ -83,10 +83,10 @@ struct Player {
 }
 
 impl Player {
-    fn new(film: Film) -> Self {
-        let screen = terminal(film.size);
+    fn new(recording: ConsoleRecording) -> Self {
+        let screen = terminal(recording.size);
         Self {
-            film,
+            recording,
             screen,
             next: 0,
             at: Duration::ZERO,
@@ -102,21 +102,21 @@ impl Player {
         let times = SPEEDS.get(self.speed).copied().unwrap_or(1);
         self.at = self.at.saturating_add(passed.saturating_mul(times));
         while self
-            .film
+            .recording
             .pieces
             .get(self.next)
             .is_some_and(|(at, _)| *at <= self.at)
         {
             self.show_next();
         }
-        if self.next >= self.film.pieces.len() {
+        if self.next >= self.recording.pieces.len() {
             self.playing = Playing::Ended;
         }
     }
 
     /// Applies the next event. Returns false at the end of the recording.
     fn show_next(&mut self) -> bool {
-        let Some((at, piece)) = self.film.pieces.get(self.next) else {
+        let Some((at, piece)) = self.recording.pieces.get(self.next) else {
             return false;
         };
         match piece {
@@ -180,7 +180,7 @@ impl Player {
     }
 
     fn restart(&mut self) {
-        self.screen = terminal(self.film.size);
+        self.screen = terminal(self.recording.size);
         (self.next, self.at, self.playing) = (0, Duration::ZERO, Playing::On);
     }
 
@@ -223,9 +223,9 @@ impl Player {
         );
     }
 
-    fn how(&self, film: (u16, u16), window: Rect) -> Line {
+    fn how(&self, recording: (u16, u16), window: Rect) -> Line {
         let length = self
-            .film
+            .recording
             .pieces
             .last()
             .map_or(Duration::ZERO, |(at, _)| *at);
@@ -240,12 +240,12 @@ impl Player {
             Role::BandReplay,
             format!(" REPLAY {} / {} {state} ", clock(self.at), clock(length)),
         );
-        if film.0 > window.width || film.1 > window.height {
+        if recording.0 > window.width || recording.1 > window.height {
             return line.and(
                 Role::Caution,
                 format!(
                     " recorded at {}x{}: make the window larger ",
-                    film.0, film.1
+                    recording.0, recording.1
                 ),
             );
         }

@@ -8,8 +8,8 @@ use futures_util::{FutureExt as _, Stream, StreamExt as _};
 use tokio::time::{Instant, sleep, sleep_until};
 
 use super::act::{EffectRunner, EvidenceStorage};
-use super::film::FilmWriter;
 use super::input::{self, Input};
+use super::recording::RecordingWriter;
 use super::signals::{self, Ending};
 use super::terminal::{Copied, Screen};
 use console::fleet::Fleet;
@@ -27,17 +27,17 @@ pub struct Session {
     pub screen: Screen,
     /// One for each console, in their order.
     pub runners: Vec<EffectRunner>,
-    pub film: Option<FilmWriter>,
+    pub recording: Option<RecordingWriter>,
 }
 
 impl Session {
-    /// Runs until the operator quits. `heard` delivers results and polls, each with the index of
+    /// Runs until the operator quits. `received` delivers results and polls, each with the index of
     /// its console.
     ///
     /// A failing terminal counts as a request to quit, so a running action still gets its outcome.
     pub async fn run(
         mut self,
-        mut heard: impl Stream<Item = (usize, Msg)> + Unpin,
+        mut received: impl Stream<Item = (usize, Msg)> + Unpin,
     ) -> io::Result<Vec<Model>> {
         let (mut ending, mut input, mut failure) = (Ending::listen()?, input::listen(), None);
         let (columns, rows) = self.screen.size()?;
@@ -64,7 +64,7 @@ impl Session {
             (place, msg) = tokio::select! {
                 biased;
                 () = ending.recv() => (at, Msg::Terminate),
-                Some(answer) = heard.next() => answer,
+                Some(answer) = received.next() => answer,
                 event = input.recv(), if failure.is_none() => (at, or_end(self.on_input(event), &mut failure)),
                 () = sleep_until(next_frame), if is_due => (at, Msg::Wake),
                 () = sleep((wake - now).to_std().unwrap_or_default()) => (at, Msg::Wake),
@@ -73,10 +73,10 @@ impl Session {
         for runner in std::mem::take(&mut self.runners) {
             runner.finish().await;
         }
-        while let Some(Some((place, msg))) = heard.next().now_or_never() {
+        while let Some(Some((place, msg))) = received.next().now_or_never() {
             self.take(place, msg);
         }
-        self.film.into_iter().for_each(FilmWriter::finish);
+        self.recording.into_iter().for_each(RecordingWriter::finish);
         failure.map_or(Ok(self.fleet.consoles), Err)
     }
 
@@ -99,15 +99,19 @@ impl Session {
     fn draw(&mut self) -> io::Result<Msg> {
         let now = clock::now();
         let drawn = self.screen.draw(|frame| self.fleet.view(frame, now));
-        self.film.iter_mut().for_each(|film| film.frame(now));
+        self.recording
+            .iter_mut()
+            .for_each(|recording| recording.frame(now));
         drawn.map(|()| Msg::Drawn)
     }
 
     /// Passes a message to the recording and then to its console, and starts the effects.
     fn take(&mut self, place: usize, msg: Msg) -> Leave {
         let (now, mut leave) = (clock::now(), Leave::No);
-        if let (Some(film), Some(model), 0) = (&mut self.film, self.fleet.consoles.first(), place) {
-            film.hear(model, &msg, now);
+        if let (Some(recording), Some(model), 0) =
+            (&mut self.recording, self.fleet.consoles.first(), place)
+        {
+            recording.observe(model, &msg, now);
         }
         for effect in self.fleet.update(place, msg, now) {
             match (

@@ -41,7 +41,7 @@ fn export(place: &Place, more: &[&str]) -> Vec<Value> {
         (0, ""),
         "{words:?}: {ran:?}"
     );
-    ran.said
+    ran.output
         .lines()
         .map(|line| serde_json::from_str(line).unwrap_or_else(|error| panic!("{line}: {error}")))
         .collect()
@@ -117,8 +117,11 @@ async fn every_row_is_one_object_with_every_field() {
     );
     assert_eq!(last["head"], lines[7]["hash"]);
     // Nothing hidden is left for the terminal of whoever reads it.
-    let said = place.run(&["audit", "export"]).said;
-    assert!(!said.contains(['\u{1b}', '\u{7f}', '\u{202e}']), "{said}");
+    let output = place.run(&["audit", "export"]).output;
+    assert!(
+        !output.contains(['\u{1b}', '\u{7f}', '\u{202e}']),
+        "{output}"
+    );
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -160,7 +163,7 @@ async fn filters_choose_rows_and_the_whole_chain_is_judged_all_the_same() {
             .starts_with("BROKEN at au_2: au_2 was altered"),
         "{ran:?}"
     );
-    let last: Value = serde_json::from_str(ran.said.lines().last().unwrap()).unwrap();
+    let last: Value = serde_json::from_str(ran.output.lines().last().unwrap()).unwrap();
     assert_eq!(
         (&last["intact"], &last["broken_at"], &last["rows"]),
         (&false.into(), &2.into(), &1.into())
@@ -179,7 +182,7 @@ async fn a_page_for_the_incident_report_has_a_line_for_each_thing_done() {
     let place = place(&ground);
     let ran = place.run(&["audit", "export", "--format", "markdown"]);
     assert_eq!((ran.code, ran.complained.as_str()), (0, ""), "{ran:?}");
-    let page = &ran.said;
+    let page = &ran.output;
     assert!(
         page.starts_with(
             "# Audit log of demo\n\n- Source: demo (DEMO DATA), database unstuck_lab_"
@@ -238,7 +241,7 @@ async fn a_page_for_the_incident_report_has_a_line_for_each_thing_done() {
         .run(&[
             "audit", "export", "--format", "markdown", "--scope", "acme", "--key", "k-102",
         ])
-        .said;
+        .output;
     assert!(
         some.contains("- Filters: scope acme, key k-102\n")
             && some.contains("- Rows: 3 of 7 in the log"),
@@ -247,7 +250,7 @@ async fn a_page_for_the_incident_report_has_a_line_for_each_thing_done() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_reader_that_leaves_ends_it_and_a_full_disk_is_told() {
+async fn a_reader_that_leaves_ends_it_and_a_full_disk_is_reported() {
     let mut ground = filled().await;
     ground
         .run("SELECT unstuck.append('event', '{}', 'done', repeat('x', 400), NULL, NULL) FROM generate_series(1, 1500)")

@@ -10,9 +10,9 @@ async fn what_was_left_open_is_closed_once_and_what_is_young_is_left_alone() {
     assert_eq!(ran.code, 0, "{ran:?}");
     let young = "Skipped: au_5 hold on acme/k-102 by kim, unfinished for ";
     assert!(
-        ran.said.contains(young) && ran.said.ends_with("no unfinished actions to resolve.\n"),
+        ran.output.contains(young) && ran.output.ends_with("no unfinished actions to resolve.\n"),
         "{}",
-        ran.said
+        ran.output
     );
     assert_eq!(
         ground
@@ -24,16 +24,16 @@ async fn what_was_left_open_is_closed_once_and_what_is_young_is_left_alone() {
     let ran = place.run(&["audit", "read-back", "au_5"]);
     assert_eq!(ran.code, 0, "{ran:?}");
     assert!(
-        ran.said
+        ran.output
             .contains("au_5 hold on acme/k-102 by kim, unfinished for "),
         "{}",
-        ran.said
+        ran.output
     );
     assert!(
-        ran.said
+        ran.output
             .ends_with(": not done (checked afterwards: the change did not reach the database)\n"),
         "{}",
-        ran.said
+        ran.output
     );
     let written = "SELECT concat_ws(' ', entry, action, result, intent_id) FROM unstuck.action_log ORDER BY id DESC LIMIT 1";
     assert_eq!(ground.text(written).await, "outcome hold not done 5");
@@ -56,7 +56,7 @@ async fn what_was_left_open_is_closed_once_and_what_is_young_is_left_alone() {
     );
     let verified = place.run(&["audit", "verify"]);
     assert!(
-        verified.code == 0 && !verified.said.contains("open: "),
+        verified.code == 0 && !verified.output.contains("open: "),
         "{verified:?}"
     );
 }
@@ -75,15 +75,15 @@ async fn an_old_intent_needs_no_name_even_in_a_log_that_is_broken() {
     assert!(
         ran.code == 0
             && ran
-                .said
+                .output
                 .contains("au_5 hold on acme/k-102 by kim, unfinished for 5m"),
         "{ran:?}"
     );
-    assert!(ran.said.contains(": not done"), "{}", ran.said);
+    assert!(ran.output.contains(": not done"), "{}", ran.output);
     assert!(
         place
             .run(&["audit", "verify"])
-            .said
+            .output
             .contains("BROKEN at au_5")
     );
 }

@@ -49,24 +49,24 @@ async fn an_intact_log_is_intact_hostile_words_and_all() {
     let ran = place.run(&["audit", "verify"]);
     assert_eq!(ran.code, 0, "{ran:?}");
     assert!(
-        ran.said
+        ran.output
             .starts_with("Audit log of demo (DEMO DATA), database unstuck_lab_"),
         "{}",
-        ran.said
+        ran.output
     );
     assert!(
-        ran.said
+        ran.output
             .contains("intact: every row from au_1 to au_7, 7 in all\n"),
         "{}",
-        ran.said
+        ran.output
     );
     assert!(
-        ran.said.contains(&format!("\nhead {head}\n")),
+        ran.output.contains(&format!("\nhead {head}\n")),
         "{}",
-        ran.said
+        ran.output
     );
     let open = ran
-        .said
+        .output
         .lines()
         .find(|line| line.starts_with("open: "))
         .unwrap();
@@ -190,10 +190,10 @@ async fn a_tail_that_was_cut_off_is_found_by_a_head_noted_before() {
     assert_eq!(whole.code, 0, "{whole:?}");
     assert!(
         whole
-            .said
+            .output
             .contains("belongs to au_5. No row up to that one was removed"),
         "{}",
-        whole.said
+        whole.output
     );
     tamper(&mut ground, "DELETE FROM unstuck.action_log WHERE id > 5").await;
     // The chain of what is left is in order: nothing else could tell.
@@ -202,11 +202,11 @@ async fn a_tail_that_was_cut_off_is_found_by_a_head_noted_before() {
     let cut = place.run(&["audit", "verify", "--head", &head]);
     assert_eq!(cut.code, 1, "{cut:?}");
     assert!(
-        cut.said.contains("rows after au_5 were removed"),
+        cut.output.contains("rows after au_5 were removed"),
         "{}",
-        cut.said
+        cut.output
     );
-    assert!(!cut.said.contains("intact"), "{}", cut.said);
+    assert!(!cut.output.contains("intact"), "{}", cut.output);
     assert_eq!(place.run(&["audit", "verify", "--head", &early]).code, 0);
     assert_eq!(
         walked(&ground.store(), Some(&early)).await.noted,
@@ -225,10 +225,10 @@ async fn a_tail_that_was_cut_off_is_found_by_a_head_noted_before() {
     assert_eq!(emptied.code, 1, "{emptied:?}");
     assert!(
         emptied
-            .said
+            .output
             .contains("BROKEN at au_1: au_1 is missing: the audit log is empty"),
         "{}",
-        emptied.said
+        emptied.output
     );
 }
 
@@ -250,24 +250,24 @@ async fn the_first_broken_row_is_named_on_whatever_page_it_is() {
     let ran = place(&ground).run(&["audit", "verify"]);
     assert_eq!(ran.code, 1, "{ran:?}");
     assert!(
-        ran.said.contains("BROKEN at au_500: au_500 was altered"),
+        ran.output.contains("BROKEN at au_500: au_500 was altered"),
         "{}",
-        ran.said
+        ran.output
     );
     assert!(
-        !ran.said.contains("head "),
+        !ran.output.contains("head "),
         "a broken log has no head worth noting: {}",
-        ran.said
+        ran.output
     );
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_cannot_be_told_is_3_and_not_intact() {
+async fn what_cannot_be_determined_is_3_and_not_intact() {
     let ground = Ground::new(Tables::Plain).await;
     let place = place(&ground);
     for words in [["audit", "verify"], ["audit", "export"]] {
         let ran = place.run(&words);
-        assert_eq!((ran.code, ran.said.as_str()), (3, ""), "{ran:?}");
+        assert_eq!((ran.code, ran.output.as_str()), (3, ""), "{ran:?}");
         assert!(ran.complained.starts_with("NOT KNOWN: "), "{ran:?}");
     }
     let nowhere = Place::new().run(&["audit", "verify"]);
@@ -280,7 +280,11 @@ async fn what_cannot_be_told_is_3_and_not_intact() {
         vec!["audit", "export", "--key", "k-102"],
     ] {
         let ran = place.run(&words);
-        assert_eq!((ran.code, ran.said.as_str()), (3, ""), "{words:?}: {ran:?}");
+        assert_eq!(
+            (ran.code, ran.output.as_str()),
+            (3, ""),
+            "{words:?}: {ran:?}"
+        );
     }
 }
 
@@ -299,15 +303,15 @@ async fn a_row_without_an_end_hides_no_other() {
     let place = place(&ground);
     let ran = place.run(&["audit", "verify"]);
     assert!(
-        ran.code == 0 && ran.said.contains("every row from au_1 to au_9"),
+        ran.code == 0 && ran.output.contains("every row from au_1 to au_9"),
         "{ran:?}"
     );
     for format in ["ndjson", "markdown"] {
         let ran = place.run(&["audit", "export", "--format", format]);
         assert!(
-            ran.code == 0 && ran.said.len() < 100_000,
+            ran.code == 0 && ran.output.len() < 100_000,
             "{format}: {} bytes, {}",
-            ran.said.len(),
+            ran.output.len(),
             ran.complained
         );
     }

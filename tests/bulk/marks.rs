@@ -177,15 +177,15 @@ fn hostile_text_is_marked_and_planned_and_shown_safely() {
     console.keys("2 al");
     shows(&console, "TOTAL  1 record, EUR 128.40");
     for width in [60, 80, 120] {
-        let picture = crate::support::picture::words(&crate::support::picture::draw(
+        let rendered = crate::support::rendered::words(&crate::support::rendered::draw(
             &console.model,
             width,
             24,
             console.now,
         ));
         assert!(
-            !picture.contains(['\u{202e}', '\u{1b}', '\u{7}', '\u{200b}']),
-            "{picture}"
+            !rendered.contains(['\u{202e}', '\u{1b}', '\u{7}', '\u{200b}']),
+            "{rendered}"
         );
     }
 }

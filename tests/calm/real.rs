@@ -21,10 +21,10 @@ async fn rows_that_row_security_hides_are_not_none() {
         0,
         "none is seen, and two are there"
     );
-    let doubt = &snapshot.warnings.first().unwrap().what;
+    let warning = &snapshot.warnings.first().unwrap().what;
     assert!(
-        doubt.contains("row security hides rows of idempotency_keys"),
-        "{doubt}"
+        warning.contains("row security hides rows of idempotency_keys"),
+        "{warning}"
     );
     assert!(assess(&snapshot).level >= Level::NotKnown);
     ground
@@ -62,9 +62,9 @@ async fn numeric_amounts_are_whole_units_wherever_they_are_shown() {
         .find(|record| record.id.key.as_str() == "k-102")
         .unwrap();
     assert_eq!(record.money, Some(Money::new(999_999, "EUR")));
-    let dossier = store.record_facts(&record.id).await.unwrap().unwrap();
-    assert_eq!(dossier.detail.record.money, record.money);
-    assert_eq!(dossier.detail.record.version, record.version);
+    let record_facts = store.record_facts(&record.id).await.unwrap().unwrap();
+    assert_eq!(record_facts.detail.record.money, record.money);
+    assert_eq!(record_facts.detail.record.version, record.version);
     let case = store.case(&record.id).await.unwrap().unwrap();
     assert!(format!("{case:?}").contains("999999"), "{case:?}");
     // What is no whole number of cents is not rounded: it is not known.
@@ -98,11 +98,15 @@ async fn a_row_from_the_future_is_not_known() {
         0,
         "it is never long pending"
     );
-    let said = assess(&snapshot)
+    let output = assess(&snapshot)
         .alarms
         .into_iter()
         .find(|alarm| alarm.rule.as_deref() == Some("I16"))
         .unwrap();
-    assert_eq!(said.level, Level::NotKnown);
-    assert!(said.what.contains("could not be checked"), "{}", said.what);
+    assert_eq!(output.level, Level::NotKnown);
+    assert!(
+        output.what.contains("could not be checked"),
+        "{}",
+        output.what
+    );
 }

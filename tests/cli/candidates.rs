@@ -18,9 +18,9 @@ async fn desk() -> (Ground, Place) {
 #[track_caller]
 fn says(ran: &Ran, code: i32, words: &[&str]) {
     assert_eq!(ran.code, code, "{ran:?}");
-    let said = format!("{}{}", ran.said, ran.complained);
+    let output = format!("{}{}", ran.output, ran.complained);
     for word in words {
-        assert!(said.contains(word), "{word:?} is not said: {ran:?}");
+        assert!(output.contains(word), "{word:?} is not said: {ran:?}");
     }
 }
 
@@ -46,7 +46,7 @@ async fn an_order_of_two_tenants_and_an_amount_are_for_a_person_to_choose() {
         "globex",
         "--json",
     ]);
-    assert!(one.said.contains("\"verdict\""), "{one:?}");
+    assert!(one.output.contains("\"verdict\""), "{one:?}");
     let amount = place.run(&["triage", "JPY 1,800 today"]);
     says(
         &amount,
@@ -82,7 +82,7 @@ async fn a_page_that_is_full_is_no_answer_about_what_was_not_read() {
     assert!(
         place
             .run(&["triage", "x-many-1", "--scope", "globex", "--json"])
-            .said
+            .output
             .contains("\"verdict\"")
     );
 }

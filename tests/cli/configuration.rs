@@ -37,11 +37,11 @@ fn monitoring_gets_its_one_line_whatever_is_wrong() {
     let place = Place::new().file("unstuck.toml", "colour = 1\n");
     let line = place.run(&["check"]);
     assert!(
-        line.said.starts_with("NOT KNOWN: ") && line.said.lines().count() == 1,
+        line.output.starts_with("NOT KNOWN: ") && line.output.lines().count() == 1,
         "{line:?}"
     );
     let json: serde_json::Value =
-        serde_json::from_str(&place.run(&["check", "--json"]).said).unwrap();
+        serde_json::from_str(&place.run(&["check", "--json"]).output).unwrap();
     assert_eq!(
         (&json["level"], &json["exit_code"]),
         (&"not_known".into(), &3.into()),
@@ -61,14 +61,15 @@ fn a_file_that_was_asked_for_must_be_there() {
 }
 
 #[test]
-fn without_a_database_the_way_out_is_said() {
+fn without_a_database_the_way_out_is_reported() {
     let ran = Place::new().run(&["check"]);
     assert_eq!(ran.code, 3);
     assert!(
-        ran.said.starts_with("NOT KNOWN: no database") && ran.said.contains("UNSTUCK_DATABASE_URL"),
+        ran.output.starts_with("NOT KNOWN: no database")
+            && ran.output.contains("UNSTUCK_DATABASE_URL"),
         "{ran:?}"
     );
-    assert_eq!(ran.said.lines().count(), 1, "check is one line");
+    assert_eq!(ran.output.lines().count(), 1, "check is one line");
     let console = Place::new().run(&[]);
     assert_eq!(console.code, 3);
     assert!(
@@ -79,14 +80,14 @@ fn without_a_database_the_way_out_is_said() {
 }
 
 #[test]
-fn a_database_that_is_away_is_not_known_and_its_password_is_not_told() {
+fn a_database_that_is_away_is_not_known_and_its_password_is_not_reported() {
     let away = Place::new().with(
         "UNSTUCK_DATABASE_URL",
         "postgres://me:hunter2@127.0.0.1:1/payments",
     );
     let check = away.run(&["check", "--json"]);
     assert_eq!(check.code, 3, "{check:?}");
-    let json: serde_json::Value = serde_json::from_str(&check.said).unwrap();
+    let json: serde_json::Value = serde_json::from_str(&check.output).unwrap();
     assert_eq!(json["level"], "not_known");
     assert_eq!(json["exit_code"], 3);
     for unknown in ["environment", "as_of", "alarms"] {
@@ -98,9 +99,9 @@ fn a_database_that_is_away_is_not_known_and_its_password_is_not_told() {
     let doctor = away.run(&["doctor"]);
     assert_eq!(doctor.code, 1, "it has findings of its own: {doctor:?}");
     assert!(
-        doctor.said.contains(" ?  database:") && doctor.said.contains("fix:"),
+        doctor.output.contains(" ?  database:") && doctor.output.contains("fix:"),
         "{}",
-        doctor.said
+        doctor.output
     );
     let show = away.run(&["show", "shop-eu", "k1"]);
     assert_eq!(show.code, 3);

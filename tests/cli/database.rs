@@ -37,7 +37,7 @@ async fn install_needs_an_administrator_and_is_whole_or_nothing() {
     let done = place.run(&apply);
     assert_eq!(done.code, 0, "{done:?}");
     assert!(
-        done.said.contains("this database is eu-1 (STAGING)"),
+        done.output.contains("this database is eu-1 (STAGING)"),
         "{done:?}"
     );
     assert_eq!(place.run(&apply).code, 0, "applying again changes nothing");

@@ -28,7 +28,7 @@ async fn a_lone_table_of_records_needs_no_mapping() {
             .with("UNSTUCK_DATABASE_URL", &url)
             .file("unstuck.toml", configuration);
         let ran = place.run(&["list", "stuck", "--json"]);
-        let list: Value = serde_json::from_str(&ran.said).unwrap_or_else(|_| panic!("{ran:?}"));
+        let list: Value = serde_json::from_str(&ran.output).unwrap_or_else(|_| panic!("{ran:?}"));
         let mut keys: Vec<&str> = list["rows"]
             .as_array()
             .unwrap()
@@ -56,10 +56,10 @@ async fn a_query_file_replaces_the_built_in_one_or_is_named_in_a_warning() {
         .file("q/reference/get_log.sql", "SELECT pg_sleep(1)")
         .file("q/reference/do_adopt.sql", "SELECT 1");
     let doctor = place.run(&["--queries", "q", "doctor"]);
-    assert!(doctor.said.contains("MINE on my table"), "{doctor:?}");
+    assert!(doctor.output.contains("MINE on my table"), "{doctor:?}");
     let check = place.run(&["--queries", "q", "check", "--format", "prometheus"]);
     assert!(
-        check.said.contains("unstuck_rule_broken{rule=\"I2\"} 1"),
+        check.output.contains("unstuck_rule_broken{rule=\"I2\"} 1"),
         "{check:?}"
     );
     let warnings: Vec<&str> = check.complained.lines().collect();
@@ -87,7 +87,7 @@ async fn a_replaced_rule_that_stops_at_200_rows_gives_a_lower_bound() {
     std::fs::create_dir_all(place.path().join("q/reference/rules")).unwrap();
     let place = place.file("q/reference/rules/i02_done_has_answer.sql", &rule);
     let check = place.run(&["--queries", "q", "check", "--json"]);
-    assert!(check.said.contains("200+"), "{check:?}");
+    assert!(check.output.contains("200+"), "{check:?}");
 }
 
 const RECORDING: &str = r#"{"format":"unstuck recording","version":1,"tool":"0.1.0","started_at":"2026-12-26T13:52:39Z","environment":{"name":"prod","kind":"production"},"operator":"ada"}
@@ -105,7 +105,7 @@ fn a_recording_of_version_1_is_shown_as_a_transcript() {
         .file("night.rec", RECORDING)
         .run(&["replay", "night.rec"]);
     assert_eq!(ran.code, 0, "{ran:?}");
-    let lines: Vec<&str> = ran.said.lines().collect();
+    let lines: Vec<&str> = ran.output.lines().collect();
     assert_eq!(
         lines[..5],
         [
@@ -117,7 +117,7 @@ fn a_recording_of_version_1_is_shown_as_a_transcript() {
         ]
     );
     assert!(
-        !ran.said.contains('\u{1b}') && lines[6].contains("line 7 cannot be read"),
+        !ran.output.contains('\u{1b}') && lines[6].contains("line 7 cannot be read"),
         "{ran:?}"
     );
 }

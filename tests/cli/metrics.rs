@@ -18,11 +18,11 @@ async fn what_is_known_has_a_sample_and_what_is_not_has_none() {
         "--output",
         "unstuck.prom",
     ];
-    let line = place.run(&["check"]).said;
+    let line = place.run(&["check"]).output;
     assert!(line.contains(" | unknown=1 stuck=2 "), "{line}");
 
     let ran = place.run(&metrics);
-    assert_eq!((ran.code, ran.said.as_str()), (2, ""), "{ran:?}");
+    assert_eq!((ran.code, ran.output.as_str()), (2, ""), "{ran:?}");
     let written = std::fs::read_to_string(place.path().join("unstuck.prom")).unwrap();
     for sample in [
         "unstuck_level 2\n",
@@ -46,7 +46,9 @@ async fn what_is_known_has_a_sample_and_what_is_not_has_none() {
     let away = Place::new().with("UNSTUCK_DATABASE_URL", "postgres://me@127.0.0.1:1/payments");
     let ran = away.run(&["check", "--format", "prometheus"]);
     assert!(
-        ran.code == 3 && ran.said.contains("unstuck_level 3\n") && !ran.said.contains("{signal"),
+        ran.code == 3
+            && ran.output.contains("unstuck_level 3\n")
+            && !ran.output.contains("{signal"),
         "{ran:?}"
     );
 }

@@ -29,16 +29,16 @@ fn install(address: &str) -> Ran {
 async fn doctor_names_privileges_beyond_reading_and_how_to_lose_them() {
     let mut ground = Ground::new(Tables::Installed).await;
     ground.run("GRANT CREATE ON SCHEMA public TO PUBLIC").await;
-    let said = console(&ground).run(&["doctor"]).said;
+    let output = console(&ground).run(&["doctor"]).output;
     assert!(
-        said.contains("REVOKE CREATE ON SCHEMA public FROM PUBLIC"),
-        "{said}"
+        output.contains("REVOKE CREATE ON SCHEMA public FROM PUBLIC"),
+        "{output}"
     );
-    assert!(!said.contains("connect as a role"), "{said}");
+    assert!(!output.contains("connect as a role"), "{output}");
     if ground.major_version().await >= 17 {
         ground.run("GRANT MAINTAIN ON payments TO PUBLIC").await;
-        let said = console(&ground).run(&["doctor"]).said;
-        assert!(said.contains("MAINTAIN on public.payments"), "{said}");
+        let output = console(&ground).run(&["doctor"]).output;
+        assert!(output.contains("MAINTAIN on public.payments"), "{output}");
     }
 }
 
@@ -46,13 +46,13 @@ async fn doctor_names_privileges_beyond_reading_and_how_to_lose_them() {
 async fn a_hidden_transaction_is_not_reported_as_none() {
     let mut ground = Ground::new(Tables::Plain).await;
     ground.run("BEGIN; SELECT txid_current()").await;
-    let said = console(&ground)
+    let output = console(&ground)
         .run(&["check", "--format", "prometheus"])
-        .said;
+        .output;
     ground.run("ROLLBACK").await;
     assert!(
-        said.contains("signal=\"stuck\"") && !said.contains("signal=\"xmin\"} 0"),
-        "{said}"
+        output.contains("signal=\"stuck\"") && !output.contains("signal=\"xmin\"} 0"),
+        "{output}"
     );
 }
 
@@ -64,7 +64,7 @@ async fn an_owner_can_take_over_a_superusers_install_in_a_second_database() {
     let mut ground = Ground::on_cluster(&cluster, Tables::Plain).await;
     let installed = install(ground.database.admin_options().to_url_lossy().as_str());
     let role = installed
-        .said
+        .output
         .split("GRANT ")
         .nth(1)
         .unwrap()
@@ -72,10 +72,10 @@ async fn an_owner_can_take_over_a_superusers_install_in_a_second_database() {
         .next()
         .unwrap();
     assert!(role.starts_with("unstuck_operator_"), "{installed:?}");
-    let said = console(&ground).run(&["doctor"]).said;
+    let output = console(&ground).run(&["doctor"]).output;
     assert!(
-        said.contains(&format!("GRANT {role} TO")) && !said.contains("unstuck_operator "),
-        "{said}"
+        output.contains(&format!("GRANT {role} TO")) && !output.contains("unstuck_operator "),
+        "{output}"
     );
 
     let owner = ground.database.create_login("owner", &[]).await.unwrap();

@@ -25,7 +25,7 @@ async fn shop() -> (Ground, Place) {
 fn load(place: &Place, file: &str, text: &str) -> (Ran, Value) {
     std::fs::write(place.path().join(file), text).unwrap();
     let ran = place.run(&["reconcile", "--provider", "generic", "--json", file]);
-    let result = serde_json::from_str(&ran.said).unwrap_or_else(|_| panic!("{ran:?}"));
+    let result = serde_json::from_str(&ran.output).unwrap_or_else(|_| panic!("{ran:?}"));
     (ran, result)
 }
 
@@ -39,7 +39,7 @@ async fn the_result_says_what_was_not_compared() {
     );
     let text = place
         .run(&["reconcile", "--provider", "generic", "a.csv"])
-        .said;
+        .output;
     assert!(
         text.contains("3 lines, 2 compared") && text.contains("not compared: 1 of type fee"),
         "{text}"
@@ -94,10 +94,10 @@ async fn a_withdrawn_report_counts_nowhere_and_nothing_is_removed() {
     let knows_the_charge = || {
         place
             .run(&["triage", "S-2", "--json"])
-            .said
+            .output
             .contains("tr_9")
     };
-    let has_a_break = || place.run(&["findings", "--json"]).said.contains("tr_9");
+    let has_a_break = || place.run(&["findings", "--json"]).output.contains("tr_9");
     assert!(knows_the_charge() && has_a_break());
 
     let withdraw = |report: &str, more: &[&str]| {
@@ -147,7 +147,7 @@ async fn a_withdrawn_report_counts_nowhere_and_nothing_is_removed() {
     );
     let log = place.run(&["audit", "export"]);
     assert!(
-        log.code == 0 && log.said.contains("another shop's report"),
+        log.code == 0 && log.output.contains("another shop's report"),
         "{log:?}"
     );
 
@@ -188,7 +188,7 @@ async fn hundreds_of_breaks_are_all_counted() {
     load(&place, "a.csv", &[REPORT, &orphans.concat()].concat());
     let check = place.run(&["check", "--json"]);
     assert!(
-        check.said.contains("350 settlement breaks are open"),
+        check.output.contains("350 settlement breaks are open"),
         "{check:?}"
     );
 }
@@ -202,7 +202,7 @@ async fn findings_say_whether_the_list_of_breaks_is_truncated() {
             .collect();
         load(&place, "a.csv", &[REPORT, &orphans.concat()].concat());
         let findings = place.run(&["findings", "--json"]);
-        let json: serde_json::Value = serde_json::from_str(&findings.said).unwrap();
+        let json: serde_json::Value = serde_json::from_str(&findings.output).unwrap();
         assert_eq!(
             json["databases"][0]["settlement_mismatches_truncated"], is_truncated,
             "{count} breaks: {}",

@@ -26,7 +26,7 @@ fn what_is_no_recording_is_refused_with_1_and_what_cannot_be_read_is_3() {
         let ran = place.run(&["replay", file]);
         assert_eq!(ran.code, code, "{file}: {ran:?}");
         assert!(
-            ran.complained.contains(words) && ran.said.is_empty(),
+            ran.complained.contains(words) && ran.output.is_empty(),
             "{file}: {ran:?}"
         );
     }

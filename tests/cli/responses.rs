@@ -49,7 +49,7 @@ fn place_with(ground: &Ground, responses: &str) -> Place {
 }
 
 fn check_json(place: &Place) -> Value {
-    serde_json::from_str(&place.run(&["check", "--json"]).said).unwrap()
+    serde_json::from_str(&place.run(&["check", "--json"]).output).unwrap()
 }
 
 #[track_caller]
@@ -125,7 +125,7 @@ async fn check_and_doctor_report_the_counts_of_a_file() {
     let own_source = "[environments.demo.responses]\nfile = 'access.log'\n";
     let place = place_with(&ground, &format!("{own_source}[responses]\nfile = 'other'"));
     assert_has(
-        &place.run(&["check", "--format", "prometheus"]).said,
+        &place.run(&["check", "--format", "prometheus"]).output,
         &[
             "unstuck_responses_refused{code=\"409\"} 3\n",
             "unstuck_responses_refused{code=\"422\"} 6\n",
@@ -136,7 +136,7 @@ async fn check_and_doctor_report_the_counts_of_a_file() {
     );
     let unparsed = "1 log line of the last hour could not be parsed";
     let values = "responses_409=3 responses_422=6 unparsed_lines=1";
-    assert_has(&place.run(&["check"]).said, &[unparsed, values]);
+    assert_has(&place.run(&["check"]).output, &[unparsed, values]);
     let answer = check_json(&place);
     assert_eq!(answer["responses"]["409"], 3);
     assert_eq!(answer["responses"]["lines"]["unparsed"], 1);
@@ -145,7 +145,7 @@ async fn check_and_doctor_report_the_counts_of_a_file() {
         &["demo/422", "one key of acme"],
     );
     let summary = "access.log; 13 in the last 5 min, of which 3 were 409";
-    assert_has(&place.run(&["doctor"]).said, &[summary, unparsed]);
+    assert_has(&place.run(&["doctor"]).output, &[summary, unparsed]);
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -167,7 +167,7 @@ async fn check_counts_five_minutes_of_a_table() {
                    status = 'code'\n";
     let ran = place_with(&ground, mapping).run(&["check", "--format", "prometheus"]);
     assert_has(
-        &(ran.said + &ran.complained),
+        &(ran.output + &ran.complained),
         &["{code=\"409\"} 2\n", "{code=\"422\"} 1\n"],
     );
 }
@@ -227,14 +227,14 @@ async fn a_source_that_fails_is_not_known_and_never_zero() {
         assert!(!answer.to_string().contains("s3cret"), "{answer}");
     }
     let place = place_with(&ground, "[responses]\nfile = 'gone.log'");
-    let metrics = place.run(&["check", "--format", "prometheus"]).said;
+    let metrics = place.run(&["check", "--format", "prometheus"]).output;
     assert_has(&metrics, &["unstuck_responses_not_known 1"]);
     assert!(!metrics.contains("unstuck_responses_refused"), "{metrics}");
     assert_has(
-        &place.run(&["check"]).said,
+        &place.run(&["check"]).output,
         &["responses_409=U", "gone.log does not exist"],
     );
-    assert_has(&place.run(&["doctor"]).said, &[" ?  responses: the log"]);
+    assert_has(&place.run(&["doctor"]).output, &[" ?  responses: the log"]);
 }
 
 #[test]

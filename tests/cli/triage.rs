@@ -13,11 +13,11 @@ const SHARED: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/triage
 fn verdict(place: &Place, words: &[&str]) -> Value {
     let ran = place.run(words);
     assert_eq!(
-        ran.said.lines().count(),
+        ran.output.lines().count(),
         1,
         "one object and nothing else: {ran:?}"
     );
-    serde_json::from_str(&ran.said).unwrap_or_else(|why| panic!("{why}: {ran:?}"))
+    serde_json::from_str(&ran.output).unwrap_or_else(|why| panic!("{why}: {ran:?}"))
 }
 
 #[test]
@@ -70,34 +70,35 @@ fn every_shared_case_is_answered_as_expected_and_again_from_its_export() {
 }
 
 #[test]
-fn the_answer_comes_as_text_as_markdown_and_as_a_picture() {
+fn the_answer_comes_as_text_as_markdown_and_as_an_image() {
     let place = Place::new();
     let case = format!("{SHARED}/01-new-key-per-attempt.toml");
     let text = place.run(&["triage", "--from", &case]);
-    let first = text.said.lines().next().unwrap();
+    let first = text.output.lines().next().unwrap();
     assert_eq!(first, "ANSWER  CHARGED TWICE. Confidence MEDIUM.");
     assert!(
-        text.said.contains("this source is not available"),
+        text.output.contains("this source is not available"),
         "{}",
-        text.said
+        text.output
     );
     assert!(
-        text.said
+        text.output
             .contains("Tell the customer\n  You are right: we see more than one charge"),
         "{}",
-        text.said
+        text.output
     );
     let md = place.run(&["triage", "--from", &case, "--md", "--language", "vi"]);
     assert!(
-        md.said.starts_with("# ANSWER  CHARGED TWICE") && md.said.contains("> Quý khách nói đúng"),
+        md.output.starts_with("# ANSWER  CHARGED TWICE")
+            && md.output.contains("> Quý khách nói đúng"),
         "{}",
-        md.said
+        md.output
     );
     let svg = place.run(&["triage", "--from", &case, "--svg"]);
     assert!(
-        svg.said.starts_with("<svg ") && svg.said.trim_end().ends_with("</svg>"),
+        svg.output.starts_with("<svg ") && svg.output.trim_end().ends_with("</svg>"),
         "{}",
-        svg.said
+        svg.output
     );
     assert_eq!(
         place
@@ -118,9 +119,9 @@ fn customers_are_masked_in_everything_that_leaves() {
     for form in [&["--json"][..], &["--md"], &["--svg"], &[]] {
         let ran = place.run(&[&["triage", "--from", "case.toml"], form].concat());
         assert!(
-            !ran.said.contains("90210") && !ran.said.contains("lan@"),
+            !ran.output.contains("90210") && !ran.output.contains("lan@"),
             "{form:?}: {}",
-            ran.said
+            ran.output
         );
     }
     place.run(&["triage", "--from", "case.toml", "--export", "out.json"]);
@@ -181,7 +182,7 @@ fn a_hostile_bundle_is_a_clear_error_or_a_cautious_verdict() {
         ("none.toml", "cannot be read"),
     ] {
         let ran = place.run(&["triage", "--from", file, "--json"]);
-        assert_eq!((ran.code, ran.said.as_str()), (3, ""), "{file}: {ran:?}");
+        assert_eq!((ran.code, ran.output.as_str()), (3, ""), "{file}: {ran:?}");
         assert!(ran.complained.contains(words), "{file}: {ran:?}");
     }
     let negative = verdict(&place, &["triage", "--from", "negative.toml", "--json"]);
@@ -191,9 +192,9 @@ fn a_hostile_bundle_is_a_clear_error_or_a_cautious_verdict() {
     );
     for form in ["--json", "--md", "--svg", "--language=vi"] {
         let ran = place.run(&["triage", "--from", "evil.json", form]);
-        assert!(ran.code <= 3 && !ran.said.is_empty(), "{form}: {ran:?}");
+        assert!(ran.code <= 3 && !ran.output.is_empty(), "{form}: {ran:?}");
         let raw = ran
-            .said
+            .output
             .chars()
             .any(|c| (c.is_control() && c != '\n') || c == '\u{202e}');
         assert!(
@@ -204,13 +205,13 @@ fn a_hostile_bundle_is_a_clear_error_or_a_cautious_verdict() {
 }
 
 #[test]
-fn what_is_misspelt_is_told_and_the_answer_stays_one_object() {
+fn what_is_misspelt_is_reported_and_the_answer_stays_one_object() {
     let place = Place::new().file(
         "case.toml",
         "payments = []\ncharge = []\n[[request]]\n\"ke\\u001by\" = 1\n",
     );
     let ran = place.run(&["triage", "--from", "case.toml", "--json"]);
-    assert_eq!(ran.said.lines().count(), 1, "{ran:?}");
+    assert_eq!(ran.output.lines().count(), 1, "{ran:?}");
     assert!(
         ran.complained
             .contains("the whole document has payments, which is not"),
@@ -265,9 +266,9 @@ fn a_pipe_that_never_ends_is_cut() {
 #[test]
 fn without_a_database_it_is_not_known() {
     let none = Place::new().run(&["triage", "order A1", "--json"]);
-    let said: serde_json::Value = serde_json::from_str(&none.said).unwrap();
+    let output: serde_json::Value = serde_json::from_str(&none.output).unwrap();
     assert_eq!(
-        (none.code, &said["verdict"], &said["candidates"]),
+        (none.code, &output["verdict"], &output["candidates"]),
         (3, &"not_known".into(), &serde_json::json!([]))
     );
     let away = Place::new().with("UNSTUCK_DATABASE_URL", "postgres://nobody@127.0.0.1:9/none");
@@ -287,8 +288,8 @@ fn a_bundle_may_come_from_a_pipe() {
         .unwrap();
     let case = fs::read(format!("{SHARED}/08-replayed.toml")).unwrap();
     child.stdin.take().unwrap().write_all(&case).unwrap();
-    let said = child.wait_with_output().unwrap();
-    let is: Value = serde_json::from_slice(&said.stdout).unwrap();
+    let output = child.wait_with_output().unwrap();
+    let is: Value = serde_json::from_slice(&output.stdout).unwrap();
     assert_eq!(
         (is["verdict"].as_str(), is["note"].as_str()),
         (Some("charged_once"), Some("replayed"))

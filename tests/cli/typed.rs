@@ -22,7 +22,7 @@ async fn an_order_is_answered_in_any_case_and_another_id_is_only_offered() {
         ("my order #1041, please", "#1041"),
     ] {
         let ran = place.run(&["triage", typed, "--json"]);
-        let answer: Value = serde_json::from_str(&ran.said).unwrap();
+        let answer: Value = serde_json::from_str(&ran.output).unwrap();
         assert_eq!(answer["order"], order, "{typed}: {ran:?}");
     }
     let offered = place.run(&["triage", "ch_3pqrst"]);

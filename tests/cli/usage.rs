@@ -25,7 +25,7 @@ fn a_usage_error_is_3_everywhere_because_2_pages_somebody() {
         let ran = place.run(&words);
         assert_eq!(ran.code, 3, "{words:?}: {ran:?}");
         assert!(
-            !ran.complained.is_empty() && ran.said.is_empty(),
+            !ran.complained.is_empty() && ran.output.is_empty(),
             "{words:?}: {ran:?}"
         );
     }
@@ -45,14 +45,14 @@ fn help_and_version_are_answers() {
         "--act",
         "3 not known",
     ] {
-        assert!(help.said.contains(word), "{word} in {}", help.said);
+        assert!(help.output.contains(word), "{word} in {}", help.output);
     }
     assert_eq!(place.run(&["help", "check"]).code, 0);
     let version = place.run(&["--version"]);
     assert!(
         version.code == 0
             && version
-                .said
+                .output
                 .starts_with(concat!("unstuck ", env!("CARGO_PKG_VERSION"), " (")),
         "{version:?}"
     );
@@ -118,9 +118,9 @@ fn the_script_is_printed_without_any_database() {
         "staging",
     ]);
     assert_eq!(ran.code, 0);
-    assert!(ran.said.contains("CREATE SCHEMA IF NOT EXISTS unstuck"));
+    assert!(ran.output.contains("CREATE SCHEMA IF NOT EXISTS unstuck"));
     assert!(
-        ran.said
+        ran.output
             .ends_with("SELECT unstuck.set_environment('eu-1', 'staging');\n")
     );
     let unknown = Place::new().run(&["install", "--print", "--profile", "mine"]);

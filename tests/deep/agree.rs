@@ -28,7 +28,7 @@ struct Row {
 
 struct Case {
     name: &'static str,
-    books: Vec<Row>,
+    our_rows: Vec<Row>,
     theirs: Vec<Value>,
     fault: Option<Fault>,
     /// Verdict and next step.
@@ -51,10 +51,15 @@ fn but(mut intent: Value, changes: &[(&str, Value)]) -> Value {
     intent
 }
 
-fn case(name: &'static str, books: Vec<Row>, theirs: Vec<Value>, right: [&'static str; 2]) -> Case {
+fn case(
+    name: &'static str,
+    our_rows: Vec<Row>,
+    theirs: Vec<Value>,
+    right: [&'static str; 2],
+) -> Case {
     Case {
         name,
-        books,
+        our_rows,
         theirs,
         fault: None,
         right,
@@ -249,7 +254,7 @@ async fn on_screen(desk: &mut Console, settings: &Settings, place: Place) -> Val
 
 fn printed(place: &command::Place, words: &[&str]) -> Value {
     let ran = place.run(words);
-    serde_json::from_str(&ran.said).unwrap_or_else(|why| panic!("{why}: {ran:?}"))
+    serde_json::from_str(&ran.output).unwrap_or_else(|why| panic!("{why}: {ran:?}"))
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -277,7 +282,7 @@ async fn five_places_give_one_answer() {
     let mut wrong = Vec::new();
     for Case {
         name,
-        books,
+        our_rows,
         theirs,
         fault,
         right,
@@ -286,11 +291,11 @@ async fn five_places_give_one_answer() {
         stripe.set_objects(theirs);
         stripe.set_fault(fault);
         ground
-            .run(&books.iter().map(Row::sql).collect::<String>())
+            .run(&our_rows.iter().map(Row::sql).collect::<String>())
             .await;
-        let first = books[0].stuck();
+        let first = our_rows[0].stuck();
         let (scope, key) = (first.id.scope.as_str(), first.id.key.as_str());
-        for row in books.iter().filter(|row| row.order == first.order) {
+        for row in our_rows.iter().filter(|row| row.order == first.order) {
             desk.look_up(&row.stuck()).await;
         }
         let answers = [
@@ -323,10 +328,10 @@ async fn five_places_give_one_answer() {
             ("show", printed(&place, &["show", scope, key, "--json"])),
         ];
         for (at, answer) in &answers {
-            let said = ["verdict", "next"].map(|field| answer[field].as_str().unwrap());
-            if said != right || answer["confidence"] != answers[0].1["confidence"] {
+            let output = ["verdict", "next"].map(|field| answer[field].as_str().unwrap());
+            if output != right || answer["confidence"] != answers[0].1["confidence"] {
                 wrong.push(format!(
-                    "{name}, {at}: {said:?} {}, not {right:?}",
+                    "{name}, {at}: {output:?} {}, not {right:?}",
                     answer["confidence"]
                 ));
             }

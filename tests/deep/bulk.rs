@@ -139,9 +139,9 @@ async fn twenty_five_look_ups_are_stored_and_change_no_payment() {
     kim.mark_all(25).await;
     kim.look_up().await;
     assert!(
-        kim.picture().contains("ok DONE  25 of 25"),
+        kim.rendered().contains("ok DONE  25 of 25"),
         "{}",
-        kim.picture()
+        kim.rendered()
     );
     assert_eq!(
         scene

@@ -396,8 +396,8 @@ async fn doctor_and_init_see_the_shards() {
     let place = Place::new()
         .with("UNSTUCK_DATABASE_URL", &url)
         .file("unstuck.toml", TEAM);
-    let said = place.run(&["doctor"]).said;
-    assert!(said.contains("off on Citus, because"), "{said}");
+    let output = place.run(&["doctor"]).output;
+    assert!(output.contains("off on Citus, because"), "{output}");
 
     let by_order = "CREATE INDEX CONCURRENTLY ON charges (\"order_no\")";
     let lacks_it = async |store: PgStore| {

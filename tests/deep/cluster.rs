@@ -221,7 +221,7 @@ async fn kill_9_of_the_process_leaves_nothing_behind() {
 
 #[cfg(target_os = "linux")]
 #[tokio::test]
-async fn the_next_start_sweeps_what_a_killed_supervisor_could_not() {
+async fn the_next_start_cleans_up_what_a_killed_supervisor_could_not() {
     let (mut child, directory) = holder();
     let supervisors: Vec<i32> = std::fs::read_dir("/proc")
         .unwrap()
@@ -276,8 +276,11 @@ async fn the_consoles_database_url_is_never_touched() {
         ])
         .output()
         .unwrap();
-    let said = String::from_utf8_lossy(&ran.stdout);
-    assert!(ran.status.success() && said.contains(" 2 passed"), "{said}");
+    let output = String::from_utf8_lossy(&ran.stdout);
+    assert!(
+        ran.status.success() && output.contains(" 2 passed"),
+        "{output}"
+    );
     assert_eq!(
         canary.accept().unwrap_err().kind(),
         std::io::ErrorKind::WouldBlock,

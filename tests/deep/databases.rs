@@ -39,7 +39,7 @@ async fn a_dead_database_hides_nothing_and_an_action_goes_to_exactly_one() {
         ),
     ];
     let team = Team::new(&us.provider_url(), &databases).await;
-    let records = us.told().unwrap().records;
+    let records = us.reported().unwrap().records;
     let all = money(records.iter().chain(&records));
 
     let mut console = team.console(&["-e", "eu,us,dead,mute", "--act"]).start();
@@ -86,48 +86,51 @@ async fn a_dead_database_hides_nothing_and_an_action_goes_to_exactly_one() {
         ["0"]
     );
 
-    let (code, said) = team.run(&["-e", "all", "check"]);
+    let (code, output) = team.run(&["-e", "all", "check"]);
     assert!(
-        code == 2 && said.contains("At least 11 payments") && said.contains("dead"),
-        "{code}: {said}"
+        code == 2 && output.contains("At least 11 payments") && output.contains("dead"),
+        "{code}: {output}"
     );
     let first = &records[0];
     for command in [
         &["triage", &first.order][..],
         &["show", &first.scope, &first.key],
     ] {
-        let (code, said) = team.run(&[&["-e", "eu,us"], command].concat());
+        let (code, output) = team.run(&[&["-e", "eu,us"], command].concat());
         assert!(
-            code == 3 && said.contains("several databases (eu, us)"),
-            "{code}: {said}"
+            code == 3 && output.contains("several databases (eu, us)"),
+            "{code}: {output}"
         );
-        let (code, said) = team.run(&[&["-e", "us,dead"], command].concat());
+        let (code, output) = team.run(&[&["-e", "us,dead"], command].concat());
         assert!(
-            code == 3 && said.contains("more matches in dead") && said.contains("EUR 75.95"),
-            "{code}: {said}"
+            code == 3 && output.contains("more matches in dead") && output.contains("EUR 75.95"),
+            "{code}: {output}"
         );
     }
-    let (_, said) = team.run(&["-e", "us,dead", "triage", &first.order, "--json"]);
+    let (_, output) = team.run(&["-e", "us,dead", "triage", &first.order, "--json"]);
     assert!(
-        said.contains("\"NOT KNOWN whether there are more matches in dead"),
-        "a script reads it too: {said}"
+        output.contains("\"NOT KNOWN whether there are more matches in dead"),
+        "a script reads it too: {output}"
     );
 
     ask(&eu, "UPDATE idempotency_keys SET scope = 'elsewhere'").await;
-    let (code, said) = team.run(&["-e", "eu,us", "show", &first.scope, &first.key]);
-    assert!(code == 0 && said.contains("Found in us."), "{code}: {said}");
-    let (_, said) = team.run(&["-e", "us,dead", "check", "--format", "prometheus"]);
+    let (code, output) = team.run(&["-e", "eu,us", "show", &first.scope, &first.key]);
     assert!(
-        said.contains("level{environment=\"us\"} 2")
-            && said.contains("level{environment=\"dead\"} 3"),
-        "{said}"
+        code == 0 && output.contains("Found in us."),
+        "{code}: {output}"
     );
-    let said: serde_json::Value =
+    let (_, output) = team.run(&["-e", "us,dead", "check", "--format", "prometheus"]);
+    assert!(
+        output.contains("level{environment=\"us\"} 2")
+            && output.contains("level{environment=\"dead\"} 3"),
+        "{output}"
+    );
+    let output: serde_json::Value =
         serde_json::from_str(&team.run(&["-e", "us,dead", "check", "--json"]).1).unwrap();
     assert_eq!(
         [
-            &said["databases"][0]["exit_code"],
-            &said["databases"][1]["exit_code"]
+            &output["databases"][0]["exit_code"],
+            &output["databases"][1]["exit_code"]
         ],
         [2, 3]
     );
@@ -174,25 +177,25 @@ async fn the_first_database_hangs_and_the_second_is_shown_and_compared_meanwhile
     console.wait_for("charges that may belong to eu");
 
     // Each of these would take an hour if it waited.
-    let first = us.told().unwrap().records.remove(0);
+    let first = us.reported().unwrap().records.remove(0);
     for command in [
         &["triage", &first.order][..],
         &["show", &first.scope, &first.key],
     ] {
-        let (code, said) = team.run(&[&["-e", "eu,us"], command].concat());
+        let (code, output) = team.run(&[&["-e", "eu,us"], command].concat());
         assert!(
             code == 3
-                && said.contains("more matches in eu: this database was slower")
-                && said.contains("EUR 75.95"),
-            "{code}: {said}"
+                && output.contains("more matches in eu: this database was slower")
+                && output.contains("EUR 75.95"),
+            "{code}: {output}"
         );
     }
-    let (code, said) = team.run(&["-e", "eu,us", "check"]);
+    let (code, output) = team.run(&["-e", "eu,us", "check"]);
     assert!(
         code == 2
-            && said.contains("eu NOT KNOWN: the database did not respond in time")
-            && said.contains("us CRITICAL"),
-        "{code}: {said}"
+            && output.contains("eu NOT KNOWN: the database did not respond in time")
+            && output.contains("us CRITICAL"),
+        "{code}: {output}"
     );
     team.console(&["-e", "eu,us", "check", "--wait", "3600"])
         .start()
@@ -203,7 +206,7 @@ async fn the_first_database_hangs_and_the_second_is_shown_and_compared_meanwhile
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn check_gives_a_far_database_the_time_it_is_told_and_never_calls_it_ok_unheard() {
+async fn check_gives_a_far_database_the_time_it_is_told_and_never_calls_it_ok_without_a_response() {
     let Some((port, _)) = shared().await.loopback() else {
         return;
     };
@@ -226,9 +229,9 @@ async fn check_gives_a_far_database_the_time_it_is_told_and_never_calls_it_ok_un
     )
     .await;
     let levels = |args: &[&str]| {
-        let said = team.run(&[args, &["--json"]].concat()).1;
-        let said: serde_json::Value = serde_json::from_str(&said).unwrap();
-        [&said, &said["databases"][0], &said["databases"][1]]
+        let output = team.run(&[args, &["--json"]].concat()).1;
+        let output: serde_json::Value = serde_json::from_str(&output).unwrap();
+        [&output, &output["databases"][0], &output["databases"][1]]
             .map(|one| one["exit_code"].as_u64().unwrap())
     };
     assert_eq!(
@@ -239,7 +242,7 @@ async fn check_gives_a_far_database_the_time_it_is_told_and_never_calls_it_ok_un
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_charge_that_may_pay_an_order_of_another_database_is_never_given_back() {
+async fn a_charge_that_may_pay_an_order_of_another_database_is_never_refunded() {
     let world = world("payload-reuse", 7).await;
     let paid = world.story().await.unwrap().records.remove(0);
     let databases = [
@@ -253,8 +256,8 @@ async fn a_charge_that_may_pay_an_order_of_another_database_is_never_given_back(
         .replace("providers = []", "");
     std::fs::write(&file, &shared).unwrap();
     let verdict = || {
-        let (_, said) = team.run(&["triage", &paid.order, "--lookup", "--json"]);
-        let answer: serde_json::Value = serde_json::from_str(&said).unwrap();
+        let (_, output) = team.run(&["triage", &paid.order, "--lookup", "--json"]);
+        let answer: serde_json::Value = serde_json::from_str(&output).unwrap();
         (
             answer["verdict"].as_str().unwrap().to_owned(),
             answer["give_back"].as_array().unwrap().len(),
@@ -263,7 +266,7 @@ async fn a_charge_that_may_pay_an_order_of_another_database_is_never_given_back(
     assert_eq!(verdict(), ("charged_once".to_owned(), 0));
     world
         .provider()
-        .charge_unasked(&paid.order, paid.amount, paid.currency);
+        .create_orphan_charge(&paid.order, paid.amount, paid.currency);
     assert_eq!(verdict(), ("not_known".to_owned(), 0));
     std::fs::write(
         &file,

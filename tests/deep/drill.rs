@@ -44,7 +44,7 @@ fn the_oom_kill_drill_is_played_to_its_debrief() {
     place.assert_nothing_left();
 
     let text = fs::read_to_string(&file).expect("a debrief");
-    for said in [
+    for output in [
         "# Debrief: oom-kill",
         "since the first alarm",
         "delete a record (attempts: 1)",
@@ -56,7 +56,10 @@ fn the_oom_kill_drill_is_played_to_its_debrief() {
         "1 charge that succeeded or may still succeed; still stuck",
         "no successful charge; still stuck",
     ] {
-        assert!(text.contains(said), "not in the debrief: {said:?}\n{text}");
+        assert!(
+            text.contains(output),
+            "not in the debrief: {output:?}\n{text}"
+        );
     }
 }
 

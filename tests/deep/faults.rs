@@ -50,11 +50,11 @@ async fn at_every_await_of_adopt_and_fail() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn at_every_await_of_a_hand_back_and_of_taking_it_back() {
+async fn at_every_await_of_a_retry_request_and_of_taking_it_back() {
     play(
         "faults: service retry",
         DAY,
-        &[Action::HandBack, Action::TakeBack],
+        &[Action::LetRetry, Action::TakeBack],
         Part::Acting,
     )
     .await;
@@ -78,7 +78,7 @@ async fn at_every_await_of_holds_and_words() {
         Action::Hold,
         Action::Release,
         Action::Note,
-        Action::HandOver,
+        Action::Escalate,
     ];
     play("faults: holds", DAY, &actions, Part::Acting).await;
 }

@@ -72,7 +72,7 @@ incidents! {
     ]
     timeout_as_failed: [
         first_screen::shows_number_money_since_cause_and_key,
-        alarms::timeout_as_failed_is_a_failure_that_nobody_told,
+        alarms::timeout_as_failed_is_a_failure_that_nobody_reported,
         tickets::a_time_out_that_was_taken_for_a_failure,
         alarms::refunds_do_not_correct_a_failed_payment,
     ]

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use console::texts::NOTHING_SENT;
-use console::world::picture::Freshness;
+use console::world::latest_poll::Freshness;
 use console::{Acting, Model, Msg, update};
 use engine::clock;
 use guard::action::Request;
@@ -20,7 +20,7 @@ use crate::support::pty::{Ended, Pty};
 use crate::support::scene::{Scene, by_hand};
 use crate::support::seat::Seat;
 use crate::support::store::server_timers;
-use crate::support::{PATIENCE, picture, scenario};
+use crate::support::{PATIENCE, rendered, scenario};
 
 const LOCK_HELD: &str = "session holds a lock";
 
@@ -35,11 +35,11 @@ impl Screen {
     async fn open(scene: &mut Scene) -> Self {
         let login = scene.login("kim").await;
         let store = Arc::new(PgStore::new(Scene::store_options(scene.options(&login))));
-        let (said, answers) = mpsc::channel(64);
+        let (output, answers) = mpsc::channel(64);
         let polling = poll::start(
             engine::observer::Observer::without_sources(store),
             Seconds(1),
-            said,
+            output,
         );
         let mut setup = scenario::setup(scenario::look("dark"), Acting::On);
         setup.poll_every = Seconds(1);
@@ -51,8 +51,8 @@ impl Screen {
     }
 
     /// What a person sees at this moment.
-    fn picture(&self) -> String {
-        picture::words(&picture::draw(&self.model, 80, 24, clock::now()))
+    fn rendered(&self) -> String {
+        rendered::words(&rendered::draw(&self.model, 80, 24, clock::now()))
     }
 
     fn freshness(&self) -> Freshness {
@@ -78,7 +78,7 @@ impl Screen {
                     }
                 }
                 assert!(
-                    self.picture().lines().count() == 24,
+                    self.rendered().lines().count() == 24,
                     "a whole frame, whatever happens"
                 );
             }
@@ -87,15 +87,15 @@ impl Screen {
         assert!(
             came,
             "never {what}; errors {:?}; the screen:\n{}",
-            self.model.world.picture.errors,
-            self.picture()
+            self.model.world.latest_poll.errors,
+            self.rendered()
         );
     }
 
     async fn until_fresh(&mut self) {
         self.until("fresh", |model| {
             matches!(model.world.freshness(clock::now()), Freshness::Fresh(_))
-                && model.world.picture.failures() == 0
+                && model.world.latest_poll.failures() == 0
         })
         .await;
     }
@@ -110,38 +110,39 @@ impl Screen {
 
     /// The banner stands two failed polls after the first, over the picture of before.
     async fn until_lost(&mut self) {
-        let before = self.model.world.picture.as_of();
+        let before = self.model.world.latest_poll.as_of();
         let mut failures = 0;
         while !matches!(self.freshness(), Freshness::Lost(_)) {
             assert!(
                 failures < 2,
                 "two polls failed and no banner:\n{}",
-                self.picture()
+                self.rendered()
             );
-            let seen = self.model.world.picture.failures();
+            let seen = self.model.world.latest_poll.failures();
             self.until("another poll", |model| {
-                model.world.picture.failures() != seen || model.world.picture.as_of() != before
+                model.world.latest_poll.failures() != seen
+                    || model.world.latest_poll.as_of() != before
             })
             .await;
-            failures = self.model.world.picture.failures();
+            failures = self.model.world.latest_poll.failures();
             if failures == 0 {
                 // A poll that was under way still came through.
                 return Box::pin(self.until_lost()).await;
             }
         }
         assert_eq!(
-            self.model.world.picture.as_of(),
+            self.model.world.latest_poll.as_of(),
             before,
             "the last picture is kept"
         );
-        let picture = self.picture();
+        let rendered = self.rendered();
         assert!(
-            picture.contains(&format!("as of {before}")) || picture.contains(&before),
-            "as of {before}:\n{picture}"
+            rendered.contains(&format!("as of {before}")) || rendered.contains(&before),
+            "as of {before}:\n{rendered}"
         );
         assert!(
-            picture.to_lowercase().contains("database"),
-            "the banner:\n{picture}"
+            rendered.to_lowercase().contains("database"),
+            "the banner:\n{rendered}"
         );
         let why = self
             .model
@@ -162,7 +163,7 @@ impl Screen {
 fn stuck(model: &Model) -> Option<u64> {
     model
         .world
-        .picture
+        .latest_poll
         .snapshot()?
         .signal_count(Signal::Stuck)
         .map(|pulse| pulse.count.least())
@@ -193,13 +194,13 @@ async fn a_database_that_is_killed_is_said_to_be_and_comes_back_by_itself() {
         "what was known is still shown"
     );
     // Still gone two polls later: still there, nothing queued, nothing given up.
-    let failures = screen.model.world.picture.failures();
+    let failures = screen.model.world.latest_poll.failures();
     screen
         .until("two more failures", |model| {
-            model.world.picture.failures() >= failures + 2
+            model.world.latest_poll.failures() >= failures + 2
         })
         .await;
-    assert!(screen.model.world.picture.next_try.is_some());
+    assert!(screen.model.world.latest_poll.next_try.is_some());
     cluster.restart().await.unwrap();
     screen.until_fresh().await;
     assert!(
@@ -226,11 +227,11 @@ async fn connections_that_are_cut_are_made_again() {
     screen.until_fresh().await;
     let cut = "SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity WHERE datname = current_database() AND application_name = 'unstuck'";
     for _ in 0..3 {
-        let before = screen.model.world.picture.as_of();
+        let before = screen.model.world.latest_poll.as_of();
         scene.until_cut(cut).await;
         screen
             .until("a failed poll or a new one", |model| {
-                model.world.picture.failures() > 0 || model.world.picture.as_of() != before
+                model.world.latest_poll.failures() > 0 || model.world.latest_poll.as_of() != before
             })
             .await;
         screen.until_fresh().await;
@@ -279,19 +280,19 @@ async fn a_locked_table_makes_its_panels_not_known_and_the_rest_goes_on() {
         .until("not known", |model| {
             model
                 .world
-                .picture
+                .latest_poll
                 .snapshot()
                 .is_some_and(|s| s.signals.why_not().is_some())
         })
         .await;
     // A few polls more, all of which come back.
-    let before = screen.model.world.picture.as_of();
+    let before = screen.model.world.latest_poll.as_of();
     screen
         .until("the next picture", |model| {
-            model.world.picture.as_of() != before
+            model.world.latest_poll.as_of() != before
         })
         .await;
-    let snapshot = screen.model.world.picture.snapshot().unwrap();
+    let snapshot = screen.model.world.latest_poll.snapshot().unwrap();
     let why = snapshot
         .stuck
         .why_not()
@@ -301,13 +302,13 @@ async fn a_locked_table_makes_its_panels_not_known_and_the_rest_goes_on() {
     assert_eq!(
         (
             snapshot.rates.why_not(),
-            screen.model.world.picture.failures()
+            screen.model.world.latest_poll.failures()
         ),
         (None, 0),
         "the rest is known"
     );
-    let picture = screen.picture();
-    assert!(picture.contains("NOT KNOWN"), "{picture}");
+    let rendered = screen.rendered();
+    assert!(rendered.contains("NOT KNOWN"), "{rendered}");
     assert!(matches!(
         screen.freshness(),
         Freshness::Fresh(_) | Freshness::Ageing(_)
@@ -317,7 +318,7 @@ async fn a_locked_table_makes_its_panels_not_known_and_the_rest_goes_on() {
         .until("known again", |model| stuck(model) == Some(1))
         .await;
     let locked = |screen: &str| screen.contains(LOCK_HELD);
-    let drawn = |model: &Model| picture::words(&picture::draw(model, 80, 24, clock::now()));
+    let drawn = |model: &Model| rendered::words(&rendered::draw(model, 80, 24, clock::now()));
     // Invariants are read again in their turn.
     screen
         .until("without a word of the lock", |model| !locked(&drawn(model)))

@@ -137,10 +137,13 @@ async fn promtool_takes_the_metrics_and_the_alerts() {
                 .contains("unstuck_signal_rows{"),
             name != "dead"
         );
-        let said = Command::new("promtool")
+        let output = Command::new("promtool")
             .args(["check", "metrics"])
             .stdin(fs::File::open(file).unwrap())
             .output();
-        assert!(said.as_ref().unwrap().status.success(), "{name}: {said:?}");
+        assert!(
+            output.as_ref().unwrap().status.success(),
+            "{name}: {output:?}"
+        );
     }
 }

@@ -3,8 +3,8 @@
 use std::sync::Arc;
 
 use demo::sql;
+use mapping::named_query::NamedQuery;
 use mapping::profile::{Installed, Profile};
-use mapping::question::Question;
 use sqlx::{AssertSqlSafe, PgConnection};
 use store::options::StoreOptions;
 use store::postgres::PgStore;
@@ -36,11 +36,11 @@ async fn every_shape_uses_the_indexes_that_init_names() {
     for (name, shape) in shapes() {
         let mut shop = Described::new(&shape, 30_000, 5).await;
         let named: Vec<&str> = shop
-            .said
+            .output
             .lines()
             .filter_map(|line| line.strip_prefix("Missing index: "))
             .collect();
-        let doctor = shop.place.run(&["doctor"]).said;
+        let doctor = shop.place.run(&["doctor"]).output;
         for statement in named {
             assert!(doctor.contains(statement), "{name}: {doctor}");
             sql::run(&mut shop.admin, statement).await.unwrap();
@@ -92,20 +92,19 @@ async fn the_plans_that_are_kept_for_the_reference_tables_use_their_indexes() {
         .run("ANALYZE; SET plan_cache_mode = force_generic_plan")
         .await;
     let profile = Profile::of(&mapping::built_in::schema(), Installed::No);
-    let questions = [
+    let queries = [
         (
-            Question::Pulse,
+            NamedQuery::Pulse,
             "ix_payments_open ix_keys_processing ix_outbox_waiting ix_webhooks_waiting",
         ),
-        (Question::Stuck, "ix_keys_processing"),
-        (Question::Unknown, "ix_payments_open"),
-        (Question::Providers, "ix_calls_at ix_payments_open"),
-        (Question::Offenders, "ix_requests_refused"),
-        (Question::Rates, "api_requests_pkey"),
+        (NamedQuery::Stuck, "ix_keys_processing"),
+        (NamedQuery::Unknown, "ix_payments_open"),
+        (NamedQuery::Providers, "ix_calls_at ix_payments_open"),
+        (NamedQuery::Offenders, "ix_requests_refused"),
+        (NamedQuery::Rates, "api_requests_pkey"),
     ];
-    let questions =
-        questions.map(|(question, indexes)| (profile.question(question).unwrap(), indexes));
-    for (checked, indexes) in questions
+    let queries = queries.map(|(query, indexes)| (profile.query(query).unwrap(), indexes));
+    for (checked, indexes) in queries
         .into_iter()
         .chain(profile.rules.iter().map(|rule| (&rule.checked, "ix_")))
     {

@@ -22,7 +22,7 @@ fn count(snapshot: &Snapshot, signal: Signal) -> Option<u64> {
 const CUT: &str = "SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity WHERE datname = current_database() AND application_name = 'unstuck'";
 
 #[tokio::test]
-async fn a_statement_the_server_does_not_stop_is_cancelled_from_beside() {
+async fn a_statement_the_server_does_not_stop_is_cancelled_from_another_connection() {
     // Only the bundled server has no time-outs of its own: there our own deadline has to do it.
     let bundled = ClusterOptions {
         programs: SystemPrograms::Hidden,
@@ -61,7 +61,7 @@ async fn a_statement_the_server_does_not_stop_is_cancelled_from_beside() {
 }
 
 #[tokio::test]
-async fn connections_cut_in_the_middle_of_polls_never_show_half_a_picture() {
+async fn connections_cut_in_the_middle_of_polls_never_show_half_a_snapshot() {
     let mut ground = Ground::new(Tables::Installed).await;
     let store = Arc::new(ground.store());
     store.poll().await.unwrap();

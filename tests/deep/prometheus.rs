@@ -89,7 +89,7 @@ impl Server {
             .file("unstuck.toml", &config)
             .with("UNSTUCK_DATABASE_URL", &ground.url());
         let ran = place.run(&["check", "--json"]);
-        let answer: Value = serde_json::from_str(&ran.said).unwrap();
+        let answer: Value = serde_json::from_str(&ran.output).unwrap();
         answer["responses"].clone()
     }
 

@@ -35,7 +35,7 @@ fn the_instrument_shows_text_looks_and_modes() {
 }
 
 #[test]
-fn the_instrument_answers_questions_and_follows_the_size() {
+fn the_instrument_answers_queries_and_follows_the_size() {
     let mut pty = Launch::shell().size(60, 10).start();
     pty.wait_for("^> ?$");
     // Device attributes, answered into the shell's read.
@@ -43,7 +43,7 @@ fn the_instrument_answers_questions_and_follows_the_size() {
     pty.press(Key::Enter);
     // The answer itself may be echoed before the shell reads it.
     pty.wait_for(r"\d answered$");
-    assert_eq!(pty.said().questions, 1);
+    assert_eq!(pty.output().queries, 1);
     pty.resize(100, 30);
     pty.type_text("stty size");
     pty.press(Key::Enter);

@@ -1,9 +1,9 @@
 //! Whoever else is at work at the same moment: one outcome, one charge, one payment, and the log has it all.
 
-mod handed_back;
 mod last_look;
 mod lost;
 mod others;
+mod requested_retry;
 mod siblings;
 mod two_hundred;
 

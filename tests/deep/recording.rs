@@ -20,7 +20,7 @@ fn replay(file: &Path) -> Pty {
 }
 
 #[track_caller]
-fn assert_given_back(pty: &Pty) {
+fn assert_terminal_restored(pty: &Pty) {
     let view = pty.view();
     assert!(view.modes.restored(), "{:?}\n{}", view.modes, view.text());
     assert_eq!(pty.line(), Line::COOKED);
@@ -71,7 +71,7 @@ fn a_demo_is_recorded_and_played_without_it() {
     pty.wait_for(r"x1");
     pty.press(Key::Char('q'));
     assert_eq!(pty.wait_exit(), Ended::Code(0), "{}", pty.screen());
-    assert_given_back(&pty);
+    assert_terminal_restored(&pty);
 
     // A console that was killed in the middle of a line.
     let cut = folder.path().join("cut.cast");
@@ -81,7 +81,7 @@ fn a_demo_is_recorded_and_played_without_it() {
     pty.wait_for("REPLAY");
     pty.signal(Signal::SIGTERM);
     assert_eq!(pty.wait_exit(), Ended::Code(0), "{}", pty.screen());
-    assert_given_back(&pty);
+    assert_terminal_restored(&pty);
     assert!(
         pty.screen().contains("The recording is incomplete"),
         "{}",

@@ -15,7 +15,7 @@ const REFUNDED: usize = 4;
 const IN_DOUBT: usize = 4;
 
 /// Both payments of these orders are paid in our books, two minutes apart; every other order has one.
-fn books() -> String {
+fn our_rows() -> String {
     format!(
         "
     INSERT INTO payments (id, order_id, scope, key, provider, status, amount, currency, provider_ref, created_at, updated_at)
@@ -56,7 +56,7 @@ fn charges() -> Vec<Value> {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn only_charges_that_are_surely_too_many_are_on_the_sheet() {
     let mut ground = Ground::new(Tables::Installed).await;
-    ground.run(&books()).await;
+    ground.run(&our_rows()).await;
     let stripe = Stripe::start().await.with_page_size(2);
     stripe.set_objects(charges());
     let config = format!(
@@ -71,13 +71,14 @@ async fn only_charges_that_are_surely_too_many_are_on_the_sheet() {
     let ran = place.run(&["triage", "ord_20", "--refunds", "refunds.csv"]);
     let left = TWICE - REFUNDED - IN_DOUBT;
     assert!(
-        ran.said
+        ran.output
             .contains(&format!("{left} charges to refund, EUR {}.00", left * 20)),
         "{ran:?}"
     );
     assert!(
-        ran.said.contains(&format!("already refunded: {REFUNDED} "))
-            && ran.said.contains("because in doubt"),
+        ran.output
+            .contains(&format!("already refunded: {REFUNDED} "))
+            && ran.output.contains("because in doubt"),
         "{ran:?}"
     );
     let sheet = std::fs::read_to_string(place.path().join("refunds.csv")).unwrap();

@@ -32,7 +32,7 @@ pub fn shapes() -> Vec<(String, String)> {
 pub struct Described {
     pub admin: PgConnection,
     pub place: Place,
-    pub said: String,
+    pub output: String,
     pub url: String,
     pub database: WatchedDatabase,
 }
@@ -58,7 +58,7 @@ impl Described {
         Self {
             admin,
             place,
-            said: ran.said,
+            output: ran.output,
             url,
             database,
         }
@@ -67,7 +67,7 @@ impl Described {
     fn check(&self, more: &[&str]) -> Value {
         self.place
             .run(&[&["check", "--json"], more].concat())
-            .said
+            .output
             .parse()
             .unwrap()
     }
@@ -92,21 +92,26 @@ async fn counts_and_money_are_right_and_a_good_day_is_good() {
             .unwrap()
             .trim();
         let bad = Described::new(&shape, 40, 5).await;
-        let said = bad.check(&["--audit"]);
-        let alarms: Vec<String> = said["alarms"]
+        let output = bad.check(&["--audit"]);
+        let alarms: Vec<String> = output["alarms"]
             .as_array()
             .into_iter()
             .flatten()
             .map(short)
             .collect();
-        assert_eq!(alarms.join(", "), expected, "{name}: {said}\n{}", bad.said);
+        assert_eq!(
+            alarms.join(", "),
+            expected,
+            "{name}: {output}\n{}",
+            bad.output
+        );
         let good = Described::new(&shape, 40, 0).await.check(&["--audit"]);
         assert_eq!(good["exit_code"], json!(0), "{name}: {good}");
     }
 }
 
 #[tokio::test]
-async fn what_nobody_confirmed_is_said_by_init_check_doctor_and_the_first_screen() {
+async fn what_nobody_confirmed_is_reported_by_init_check_doctor_and_the_first_screen() {
     let shop = Described::new(
         include_str!("../fixtures/schemas/states_are_times.sql"),
         40,
@@ -115,12 +120,12 @@ async fn what_nobody_confirmed_is_said_by_init_check_doctor_and_the_first_screen
     .await;
     let guess =
         "unstuck.toml were guessed by unstuck init and are not confirmed yet: payments.amount_unit";
-    for said in [
-        &shop.said,
-        &shop.place.run(&["check"]).said,
-        &shop.place.run(&["doctor"]).said,
+    for output in [
+        &shop.output,
+        &shop.place.run(&["check"]).output,
+        &shop.place.run(&["doctor"]).output,
     ] {
-        assert!(said.contains(guess), "{said}");
+        assert!(output.contains(guess), "{output}");
     }
     let launch =
         crate::support::launch::Launch::unstuck(&[]).env("UNSTUCK_DATABASE_URL", &shop.url);
@@ -140,14 +145,14 @@ async fn old_rows_with_a_status_that_nobody_can_read_are_never_good() {
             "CREATE TABLE {table}, status text NOT NULL, created_at timestamptz);
              INSERT INTO {name} SELECT n, n, CASE state WHEN 1 THEN 'Q7' ELSE 'completed' END, at - interval '1 day' FROM made"
         );
-        let said = Described::new(&shape, 40, 5).await.check(&[]);
-        assert_eq!(said["exit_code"], json!(3), "{said}");
+        let output = Described::new(&shape, 40, 5).await.check(&[]);
+        assert_eq!(output["exit_code"], json!(3), "{output}");
         assert!(
-            said["line"]
+            output["line"]
                 .as_str()
                 .unwrap()
                 .contains("meaning of status Q7 in"),
-            "{said}"
+            "{output}"
         );
     }
 }

@@ -120,10 +120,10 @@ fn ask(pty: &mut Pty) -> String {
     pty.press(Key::Enter);
     step(pty, r"ok DONE +Approval requested");
     pty.wait_for(r"ok yes +ap_\d+: waiting since");
-    let said = pty.screen();
+    let output = pty.screen();
     let hash = Regex::new(":approve ([0-9a-f]{6})")
         .expect("a pattern")
-        .captures(&said)
+        .captures(&output)
         .expect("a hash")[1]
         .to_owned();
     pty.press(Key::Enter);
@@ -250,7 +250,7 @@ async fn an_adopt_above_the_limit_is_approved_by_a_second_person_and_done() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_hand_back_is_asked_for_approved_and_stored() {
+async fn a_retry_request_is_asked_for_approved_and_stored() {
     let fate = ChargeScript {
         answer: Answer::NeverArrived,
         ..ChargeScript::default()
@@ -318,7 +318,7 @@ async fn a_hand_back_is_asked_for_approved_and_stored() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_no_is_one_enter_and_binds_and_another_question_runs_out() {
+async fn a_no_is_one_enter_and_binds_and_another_request_runs_out() {
     let Some(two) = Two::new("a no", Two::adopting(), &[("break_glass_after_s", 1)]).await else {
         return;
     };
@@ -385,7 +385,7 @@ async fn a_no_is_one_enter_and_binds_and_another_question_runs_out() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_glass_is_broken_for_an_incident_and_a_question_is_taken_back() {
+async fn the_glass_is_broken_for_an_incident_and_a_request_is_taken_back() {
     let Some(two) = Two::new(
         "break glass",
         Two::adopting(),

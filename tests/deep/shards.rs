@@ -9,8 +9,8 @@ use guard::action::Request;
 use guard::log::Outcome;
 use guard::plan_line::PlanLine;
 use guard::server::DisabledReason;
+use mapping::named_query::NamedQuery;
 use mapping::profile::{Installed, Profile};
-use mapping::question::Question;
 use mapping::statement::Checked;
 use monitor::snapshot::Signal;
 use payments::ids::RecordId;
@@ -149,7 +149,7 @@ async fn rows(ground: &mut Ground, schema: &str, checked: &Checked) -> Vec<Strin
 }
 
 #[tokio::test]
-async fn every_question_and_rule_gives_the_rows_that_it_gives_on_one_server() {
+async fn every_query_and_rule_gives_the_rows_that_it_gives_on_one_server() {
     let mut ground = Ground::new(Tables::Installed).await;
     ground.run(include_str!("../fixtures/others.sql")).await;
     for number in 1..=16 {
@@ -166,11 +166,11 @@ async fn every_question_and_rule_gives_the_rows_that_it_gives_on_one_server() {
     let _shards = spread(&mut ground).await;
     // A foreign table has no xmin, so the statements are compared without it.
     let profile = Profile::of(&mapping::built_in::schema(), Installed::Current);
-    let questions = Question::all().map(|question| profile.question(question).unwrap());
+    let queries = NamedQuery::all().map(|query| profile.query(query).unwrap());
     // One transaction has one now().
     ground.run("BEGIN; SET LOCAL jit = off").await;
     let mut empty = Vec::new();
-    for checked in questions.chain(profile.rules.iter().map(|rule| &rule.checked)) {
+    for checked in queries.chain(profile.rules.iter().map(|rule| &rule.checked)) {
         let whole = rows(&mut ground, "whole", checked).await;
         assert_eq!(
             rows(&mut ground, "public", checked).await,
@@ -247,17 +247,13 @@ async fn work_on(options: &StoreOptions) -> RecordId {
         facts.evidence.len() == 1 && !facts.timeline.value().unwrap().is_empty(),
         "{facts:?}"
     );
-    for request in [Request::Note, Request::HandOver] {
+    for request in [Request::Note, Request::Escalate] {
         let outcome = act(&store, &id, request).await;
         assert!(matches!(outcome, Outcome::Done { .. }), "{outcome:?}");
     }
     let later = PgStore::new(options.clone()).poll().await.unwrap();
     assert_eq!(
-        later
-            .signal_count(Signal::HandedOver)
-            .unwrap()
-            .count
-            .least(),
+        later.signal_count(Signal::Escalated).unwrap().count.least(),
         1
     );
     id
@@ -268,7 +264,7 @@ fn doctor(ground: &Ground, configuration: &str) -> String {
         .with("UNSTUCK_DATABASE_URL", &ground.url())
         .file("unstuck.toml", configuration)
         .run(&["doctor"])
-        .said
+        .output
 }
 
 #[tokio::test]
@@ -287,14 +283,14 @@ async fn the_reference_tables_are_read_and_noted_and_no_payment_is_changed() {
     let options = ground.options();
     Box::pin(a_decision_is_stored(&mut ground, options)).await;
     let store = ground.store();
-    let said = doctor(&ground, "");
+    let output = doctor(&ground, "");
     assert!(
-        said.contains("--  off: finish.adopt, ") && said.contains("would not commit together"),
-        "{said}"
+        output.contains("--  off: finish.adopt, ") && output.contains("would not commit together"),
+        "{output}"
     );
     assert!(
-        said.contains("unstuck doctor on each") && !said.contains("CREATE INDEX"),
-        "{said}"
+        output.contains("unstuck doctor on each") && !output.contains("CREATE INDEX"),
+        "{output}"
     );
 
     // Half of the payments are no count, and our own server is not lost.
@@ -372,15 +368,15 @@ async fn over_a_mapping_people_decide_as_on_one_server() {
             .await,
         "P-102"
     );
-    let said = doctor(&ground, DESCRIBED);
+    let output = doctor(&ground, DESCRIBED);
     assert!(
-        said.contains("rows of public.payments are stored on other servers")
-            && said.contains("finish.hold"),
-        "{said}"
+        output.contains("rows of public.payments are stored on other servers")
+            && output.contains("finish.hold"),
+        "{output}"
     );
     assert!(
-        said.contains(SCHEMA_IS_CURRENT) && !said.contains(QUERIES_LINE),
-        "{said}"
+        output.contains(SCHEMA_IS_CURRENT) && !output.contains(QUERIES_LINE),
+        "{output}"
     );
 }
 
@@ -399,7 +395,7 @@ fn install_as_owner(ground: &Ground, configuration: &str) -> String {
         "demo",
     ]);
     assert_eq!(ran.code, 0, "{ran:?}");
-    ran.said
+    ran.output
 }
 
 /// Installs on a PostgreSQL that poses as Citus. It is a server of its own, because the script changes a role. `citus.rs` has the
@@ -416,8 +412,8 @@ async fn as_on_citus(server: &Cluster, configuration: &str) -> Ground {
         ))
         .await;
     ground.pose_as_citus().await;
-    let said = install_as_owner(&ground, configuration);
-    let role = said
+    let output = install_as_owner(&ground, configuration);
+    let role = output
         .split_whitespace()
         .find(|word| word.starts_with("unstuck_operator"))
         .unwrap();
@@ -448,11 +444,14 @@ async fn a_decision_is_stored(ground: &mut Ground, options: StoreOptions) {
 }
 
 fn doctor_says_that_writes_are_off(ground: &Ground, configuration: &str) {
-    let said = doctor(ground, configuration);
-    assert!(said.contains("Direct writes are off on Citus"), "{said}");
+    let output = doctor(ground, configuration);
     assert!(
-        said.contains(SCHEMA_IS_CURRENT) && !said.contains(QUERIES_LINE),
-        "{said}"
+        output.contains("Direct writes are off on Citus"),
+        "{output}"
+    );
+    assert!(
+        output.contains(SCHEMA_IS_CURRENT) && !output.contains(QUERIES_LINE),
+        "{output}"
     );
 }
 
@@ -536,7 +535,7 @@ async fn as_on_citus_the_reference_tables_are_read_and_what_it_refuses_is_off() 
     .await;
     let facts = ground.store().connect().await.unwrap();
     assert!(
-        facts.off.iter().any(|off| off.question == "I6"
+        facts.off.iter().any(|off| off.query == "I6"
             && off.lack == DisabledReason::Off
             && off.why.contains("Citus cannot run this query: Distributed")),
         "{facts:?}"

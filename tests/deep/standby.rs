@@ -185,15 +185,15 @@ async fn a_standby_says_how_old_it_is_and_after_its_promotion_waits_for_a_paymen
         ground.database.name()
     );
     let place = Place::new().with("UNSTUCK_DATABASE_URL", &address);
-    let questions = [
+    let queries = [
         &["show", "acme", "k-100"][..],
         &["show", "acme", "new"],
         &["triage", "O-100"],
         &["triage", "new"],
     ];
-    let ask = || questions.map(|words| place.run(words));
+    let ask = || queries.map(|words| place.run(words));
     let tells_delay = |ran: &Ran| {
-        [&ran.said, &ran.complained]
+        [&ran.output, &ran.complained]
             .iter()
             .any(|text| text.contains("NOT KNOWN: this standby"))
     };
@@ -318,7 +318,7 @@ async fn after_a_failover_the_console_finds_the_new_primary_and_acts_there() {
 }
 
 #[tokio::test]
-async fn a_clock_that_jumps_is_told_and_hides_no_breach() {
+async fn a_clock_that_jumps_is_reported_and_hides_no_breach() {
     let primary = cluster::own().await;
     let ground = Ground::on_cluster(&primary, Tables::Installed).await;
     let offset = primary.directory().unwrap().join("s/offset");
@@ -367,9 +367,12 @@ async fn when_the_clock_of_this_machine_jumps_the_console_goes_on_and_compares_n
     .await
     .unwrap();
     // With a charge of the last minutes, the charges are compared every minute.
-    world
-        .provider()
-        .refund(&world.provider().charge_unasked("ord_1", 100, "EUR").id);
+    world.provider().refund(
+        &world
+            .provider()
+            .create_orphan_charge("ord_1", 100, "EUR")
+            .id,
+    );
     let team = Team::for_world(&world).await;
     let offset = team.folder.path().join("offset");
     std::fs::write(&offset, "+0").unwrap();

@@ -3,7 +3,7 @@
 use std::fs;
 use std::time::Duration;
 
-use unstuck::shell::film::Film;
+use unstuck::shell::recording::ConsoleRecording;
 
 use crate::support::demo::Place;
 use crate::support::keys::Key;
@@ -99,7 +99,7 @@ fn a_wait_knows_what_it_looks_at_and_how_long() {
 }
 
 #[test]
-fn every_mistake_is_told_with_its_line() {
+fn every_mistake_is_reported_with_its_line() {
     let cases: &[(&str, &[usize])] = &[
         ("Typo \"x\"", &[1]),
         ("\n\nSleep\nEnter", &[3]),
@@ -143,27 +143,30 @@ fn typing_speed_may_change_on_the_way() {
 }
 
 #[test]
-fn the_player_types_waits_and_takes_pictures() {
+fn the_player_types_waits_and_takes_screenshots() {
     let tape = good(
         "Env GREETING \"hello\"\nType \"echo $GREETING | tr a-z A-Z\" Enter Wait+Screen /HELLO/\n\
          Copy \"echo pas\" Paste Type \"ted\" Enter Wait+Screen /^(?s:.*)\\npasted/ Wait\n\
          Screenshot a.png\nType \"cat\" Enter Sleep 10m Type \"x\" Ctrl+C Wait",
     );
     let played = play("t.tape", &tape, Launch::shell(), Pace::Test).expect("the tape plays");
-    assert_eq!(played.pictures.len(), 1);
-    assert!(played.pictures[0].1.text().contains("HELLO"), "{played:?}");
+    assert_eq!(played.screenshots.len(), 1);
+    assert!(
+        played.screenshots[0].1.text().contains("HELLO"),
+        "{played:?}"
+    );
     assert!(played.last.trim_end().ends_with('>'), "{played:?}");
 }
 
 #[test]
-fn a_film_shows_all_but_what_is_hidden() {
+fn a_recording_shows_all_but_what_is_hidden() {
     let tape = good(
         "Type \"echo one\" Enter Wait+Screen /(?m)^one/ Hide Type \"sleep 2; echo t\\wo\" Enter Wait+Screen /two/ Show\n\
          Type \"echo thr\\ee\" Enter Wait+Screen /three/",
     );
     let played = play("t.tape", &tape, Launch::shell(), Pace::Test).expect("the tape plays");
-    let text = played.film.text();
-    let read = Film::read(&text).unwrap_or_else(|| panic!("{text}"));
+    let text = played.recording.text();
+    let read = ConsoleRecording::read(&text).unwrap_or_else(|| panic!("{text}"));
     assert_eq!(read.text(), text);
     assert!(
         ["one", "two", "three"]
@@ -202,7 +205,7 @@ fn a_still_has_the_size_and_the_colours_of_the_screen() {
     );
     let played =
         play("t.tape", &tape, Launch::shell().size(40, 5), Pace::Test).expect("the tape plays");
-    let bytes = still::png(&played.pictures[0].1);
+    let bytes = still::png(&played.screenshots[0].1);
     let mut reader = png::Decoder::new(std::io::Cursor::new(bytes))
         .read_info()
         .expect("a PNG");
@@ -238,7 +241,7 @@ fn a_wait_that_fails_names_tape_line_and_screen() {
 }
 
 #[test]
-fn a_missing_program_is_told_before_anything_runs() {
+fn a_missing_program_is_reported_before_anything_runs() {
     let tape = good("Require no-such-program-here\nEnter");
     let why = play("t.tape", &tape, Launch::shell(), Pace::Test).expect_err("it is missing");
     assert!(why.starts_with("t.tape:1: no-such-program-here"), "{why}");
@@ -271,7 +274,7 @@ fn length(tape: &Tape) -> Duration {
 }
 
 #[test]
-fn the_demo_tape_is_valid_and_its_film_is_short() {
+fn the_demo_tape_is_valid_and_its_recording_is_short() {
     let tape = demo_tape();
     let Command::Output(output) = &tape.steps[0].command else {
         panic!("it starts with its Output");
@@ -363,7 +366,7 @@ fn played_to_its_end(tape: &Tape, pace: Pace) -> Played {
 fn the_demo_tape_plays_to_its_end_against_the_real_binary_twice_the_same() {
     let tape = demo_tape();
     if std::env::var_os("UNSTUCK_FILM").is_some() {
-        film(&tape);
+        recording(&tape);
     }
     let waits: Vec<&str> = tape
         .steps
@@ -422,24 +425,24 @@ fn the_demo_tape_plays_to_its_end_against_the_real_binary_twice_the_same() {
 }
 
 /// Makes the film and the pictures that the README shows.
-fn film(tape: &Tape) {
+fn recording(tape: &Tape) {
     let root = std::path::Path::new(env!("CARGO_MANIFEST_DIR"));
-    let played = played_to_its_end(tape, Pace::Film);
+    let played = played_to_its_end(tape, Pace::Recording);
     fs::create_dir_all(root.join("docs")).expect("a folder");
-    fs::write(root.join("docs/demo.cast"), played.film.text()).expect("the film is written");
+    fs::write(root.join("docs/demo.cast"), played.recording.text()).expect("the film is written");
     assert!(
-        played.pictures.len() >= 4,
+        played.screenshots.len() >= 4,
         "the tape takes pictures of the main screens"
     );
-    for (name, view) in &played.pictures {
+    for (name, view) in &played.screenshots {
         fs::write(root.join(name), still::png(view)).expect("a picture is written");
     }
-    let screens: Vec<_> = played.pictures.iter().map(|(_, view)| view).collect();
+    let screens: Vec<_> = played.screenshots.iter().map(|(_, view)| view).collect();
     fs::write(root.join("docs/demo.png"), still::moving(&screens))
         .expect("the moving picture is written");
     println!(
         "{:?} of film, {} pictures",
-        played.film.pieces.last().map(|(at, _)| *at),
-        played.pictures.len()
+        played.recording.pieces.last().map(|(at, _)| *at),
+        played.screenshots.len()
     );
 }

@@ -59,7 +59,7 @@ fn assert_taken_over(pty: &Pty) {
 
 /// The program has ended: terminal, processes and folder are as they were.
 #[track_caller]
-fn assert_all_given_back(pty: &Pty, place: &Place) {
+fn assert_all_restored(pty: &Pty, place: &Place) {
     let view = pty.view();
     assert!(view.modes.restored(), "{:?}\n{}", view.modes, view.text());
     assert_eq!(pty.line(), Line::COOKED);
@@ -82,7 +82,7 @@ fn ctrl_c_twice_leaves() {
     assert_eq!(pty.ended(), None);
     pty.press(Key::Ctrl('c'));
     assert_eq!(pty.wait_exit(), Ended::Code(0));
-    assert_all_given_back(&pty, &place);
+    assert_all_restored(&pty, &place);
 }
 
 #[test]
@@ -102,7 +102,7 @@ fn a_signal_from_outside_ends_it_in_order() {
             "{signal}: {}",
             pty.screen()
         );
-        assert_all_given_back(&pty, &place);
+        assert_all_restored(&pty, &place);
     }
 }
 
@@ -115,7 +115,7 @@ fn a_panic_of_the_drawing_thread_is_readable_afterwards() {
     let mut pty = open_with(&place, "UNSTUCK_PANIC", "ui");
     pty.press(Key::Ctrl('l'));
     assert_eq!(pty.wait_exit(), Ended::Code(101));
-    assert_all_given_back(&pty, &place);
+    assert_all_restored(&pty, &place);
     let written = String::from_utf8_lossy(&pty.transcript()).into_owned();
     let (_, after) = written
         .rsplit_once("\x1b[?1049l")
@@ -145,7 +145,7 @@ fn a_panic_in_a_background_task_is_a_notice_and_the_console_goes_on() {
     pty.wait_for(r"\[2 Stuck");
     pty.press(Key::Char('q'));
     assert_eq!(pty.wait_exit(), Ended::Code(0));
-    assert_all_given_back(&pty, &place);
+    assert_all_restored(&pty, &place);
 }
 
 #[test]
@@ -206,7 +206,7 @@ fn ctrl_z_without_a_shell_to_return_to_changes_nothing() {
     assert_taken_over(&pty);
     pty.press(Key::Char('q'));
     assert_eq!(pty.wait_exit(), Ended::Code(0));
-    assert_all_given_back(&pty, &place);
+    assert_all_restored(&pty, &place);
 }
 
 #[test]
@@ -355,7 +355,7 @@ pub async fn no_escape_of_a_database_reaches_the_clipboard(world: &World) {
     step(&mut pty, "6 PAYMENTS STUCK");
     pty.press(Key::Char('y'));
     pty.wait_for("Copied with OSC 52");
-    let copied = pty.said().copied.concat();
+    let copied = pty.output().copied.concat();
     assert!(
         copied.contains("touch it") && !copied.contains(['\x1b', '\r']),
         "{copied:?}"

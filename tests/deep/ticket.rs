@@ -27,7 +27,10 @@ async fn once(scene: &Scene) {
     let paid = order("ONCE-0001", "ord_once");
     assert_eq!(scene.pay(0, &paid).await, Some(201));
     assert_eq!(
-        scene.told(1, &paid).await.map(|told| told.fresh),
+        scene
+            .reported(1, &paid)
+            .await
+            .map(|reported| reported.fresh),
         Some(false),
         "a replay"
     );
@@ -47,7 +50,9 @@ async fn lost(scene: &Scene, key: &str, order: &str) {
 /// The answer to the first attempt was lost, and the second attempt came with another key.
 async fn twice(scene: &Scene) {
     lost(scene, "TWIC-0001", "ord_twice").await;
-    scene.desk().destine("ord_twice", ChargeScript::default());
+    scene
+        .desk()
+        .script_charge("ord_twice", ChargeScript::default());
     assert_eq!(
         scene.pay(0, &order("TWIC-0002", "ord_twice")).await,
         Some(201)
@@ -61,7 +66,7 @@ async fn twice(scene: &Scene) {
 
 /// What follows a label at the start of a row.
 #[track_caller]
-fn said(pty: &Pty, label: &str) -> String {
+fn output(pty: &Pty, label: &str) -> String {
     let screen = pty.screen();
     let row = Regex::new(&format!(r"(?m)^ *{label} +(\S.*)$")).expect("a pattern");
     row.captures(&screen)
@@ -79,7 +84,7 @@ fn answer(pty: &mut Pty, what: &str) -> String {
     pty.type_text(what);
     pty.press(Key::Enter);
     step(pty, "ANSWER +");
-    if said(pty, "NEXT").contains("l to ask the provider") {
+    if output(pty, "NEXT").contains("l to ask the provider") {
         pty.press(Key::Char('l'));
         // The answer behind the dialog may say NOT KNOWN, too.
         step(pty, r"│ +(ok |!! | \? |\? )?(DONE|STOPPED|NOT KNOWN)");
@@ -88,7 +93,7 @@ fn answer(pty: &mut Pty, what: &str) -> String {
         pty.press(Key::Char('R'));
         step(pty, "ANSWER +");
     }
-    said(pty, "ANSWER")
+    output(pty, "ANSWER")
 }
 
 /// What `y` put on the clipboard, as far as the screen repeats it.
@@ -135,7 +140,11 @@ async fn three_customers_are_answered_by_following_the_words_on_the_screen() {
         "{second}\n{}",
         pty.screen()
     );
-    assert!(said(&pty, "NEXT").contains("a, then h"), "{}", pty.screen());
+    assert!(
+        output(&pty, "NEXT").contains("a, then h"),
+        "{}",
+        pty.screen()
+    );
     let text = reply(&mut pty);
     assert!(
         text.contains("more than one charge") && !text.contains("refund"),
@@ -147,7 +156,7 @@ async fn three_customers_are_answered_by_following_the_words_on_the_screen() {
     step(&mut pty, "ANSWER +");
 
     // The provider no longer answers: nobody can know.
-    scene.desk().set_mood(ResponseMode {
+    scene.desk().set_response_mode(ResponseMode {
         reading: Reach::Unavailable,
         ..ResponseMode::default()
     });
@@ -159,7 +168,7 @@ async fn three_customers_are_answered_by_following_the_words_on_the_screen() {
     );
     let text = reply(&mut pty);
     assert!(text.contains("cannot yet say"), "{text}");
-    hand_over(&mut pty);
+    escalate(&mut pty);
     pty.press(Key::Char('1'));
     pty.wait_for(r"\[1 Overview\]");
     pty.wait_for(r"1 record escalated and not yet claimed");
@@ -176,7 +185,7 @@ async fn three_customers_are_answered_by_following_the_words_on_the_screen() {
 
 /// `a h`, to whoever takes it, with what was seen.
 #[track_caller]
-fn hand_over(pty: &mut Pty) {
+fn escalate(pty: &mut Pty) {
     pty.press(Key::Char('a'));
     step(pty, NOTHING_SENT);
     pty.press(Key::Char('h'));

@@ -33,7 +33,7 @@ async fn until(ground: &mut Ground, count: &'static str, wanted: i64) {
 }
 
 #[tokio::test]
-async fn a_lock_is_told_with_who_holds_it_and_since_when() {
+async fn a_lock_is_reported_with_who_holds_it_and_since_when() {
     let mut ground = Ground::new(Tables::Installed).await;
     let store = ground.store();
     let mut report = ground
@@ -75,17 +75,17 @@ async fn a_lock_is_told_with_who_holds_it_and_since_when() {
             .unanswered()
             .map(str::to_owned)
     };
-    let said = why().await.unwrap();
+    let output = why().await.unwrap();
     assert!(
-        said.contains(&holder) && said.contains("waits for it and keeps readers out"),
-        "{said}"
+        output.contains(&holder) && output.contains("waits for it and keeps readers out"),
+        "{output}"
     );
     report.execute("COMMIT").await.unwrap();
     let mut migration = waiting.await.unwrap().unwrap();
-    let said = why().await.unwrap();
+    let output = why().await.unwrap();
     assert!(
-        said.contains("(migration), in a transaction since") && !said.contains("waits"),
-        "{said}"
+        output.contains("(migration), in a transaction since") && !output.contains("waits"),
+        "{output}"
     );
     migration.execute("COMMIT").await.unwrap();
     assert_eq!(why().await, None);
@@ -243,7 +243,7 @@ async fn a_configuration_without_an_end_or_a_bottom_is_refused() {
         let ran = place.run(&["check", "--config", file]);
         assert!(
             ran.code == 3
-                && [&ran.said, &ran.complained]
+                && [&ran.output, &ran.complained]
                     .iter()
                     .any(|text| text.contains(says)),
             "{file}: {ran:?}"

@@ -100,7 +100,7 @@ async fn what_uninstall_prints_takes_out_all_of_one_database_and_nothing_of_anot
     assert!(
         place
             .run(&["install", "--print"])
-            .said
+            .output
             .contains("unstuck_operator_shop")
     );
     let installed = place.run(&APPLY);
@@ -110,7 +110,7 @@ async fn what_uninstall_prints_takes_out_all_of_one_database_and_nothing_of_anot
         "{installed:?}"
     );
 
-    let script = place.run(&["uninstall", "--print"]).said;
+    let script = place.run(&["uninstall", "--print"]).output;
     sql::run(&mut shop, &script).await.unwrap();
     assert_eq!(
         sqlx::query_scalar::<_, String>(state)

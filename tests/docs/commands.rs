@@ -97,7 +97,7 @@ fn every_command_option_and_incident_the_pages_name_exists() {
 }
 
 #[test]
-fn the_readme_keeps_to_the_two_commands_and_the_exit_codes_are_said() {
+fn the_readme_keeps_to_the_two_commands_and_the_exit_codes_are_reported() {
     let readme = page("README.md");
     for line in ["cargo run --release -- demo", "cargo test"] {
         assert!(

@@ -44,7 +44,7 @@ fn fixed_limits() -> Vec<(&'static str, Vec<Limit>)> {
                 ),
                 (
                     "A recording that `unstuck replay` plays.",
-                    bytes(unstuck::shell::film::LARGEST),
+                    bytes(unstuck::shell::recording::LARGEST),
                 ),
                 (
                     "Time between two runs of the command in `[changes]`.",

@@ -59,8 +59,8 @@ impl Service {
             words.extend(["-e", "demo"]);
         }
         let ran = self.place.run(&words);
-        assert!(!ran.said.is_empty(), "{command}: {ran:?}");
-        ran.said
+        assert!(!ran.output.is_empty(), "{command}: {ran:?}");
+        ran.output
     }
 
     /// Runs a command, and returns the JSON value of each line that it prints.

@@ -178,7 +178,7 @@ fn the_json_schemas_are_current_and_are_what_the_command_prints() {
         let ran = Place::new().file("unstuck.toml", "poll = ").run(words);
         assert_eq!(ran.code, 0, "{}", ran.complained);
         assert!(
-            ran.said == page(file),
+            ran.output == page(file),
             "unstuck {words:?} does not print {file}"
         );
     }

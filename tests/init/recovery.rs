@@ -142,7 +142,7 @@ async fn orders_that_were_paid_twice_do_not_turn_the_rule_off() {
     let (_database, place) = service(TOP_UPS).await;
     assert_has_lines(&init(&place), "order_paid = \"once\"");
     let check = place.run(&["check", "--audit", "--format", "prometheus"]);
-    assert_has_lines(&check.said, "unstuck_rule_broken{rule=\"I1\"} 1");
+    assert_has_lines(&check.output, "unstuck_rule_broken{rule=\"I1\"} 1");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -176,8 +176,8 @@ async fn running_again_neither_repeats_the_block_nor_brings_back_what_was_remove
     let place = place.file("unstuck.toml", &edited);
     let again = place.run(&["init", "--yes"]);
     assert_eq!(configuration(&place), edited);
-    assert_has_lines(&again.said, "unknown = [\"ERRORED\"]");
-    assert!(again.said.contains(".finish.adopt]"), "{again:?}");
+    assert_has_lines(&again.output, "unknown = [\"ERRORED\"]");
+    assert!(again.output.contains(".finish.adopt]"), "{again:?}");
 }
 
 #[tokio::test]
@@ -243,7 +243,7 @@ async fn the_commented_out_lines_are_accepted_once_a_person_has_completed_them()
         .replace("# late_worker", "late_worker");
     let place = place.file("unstuck.toml", &completed);
     let listed = place.run(&["list", "stuck", "--json"]);
-    let answer: serde_json::Value = serde_json::from_str(&listed.said).expect(&listed.complained);
+    let answer: serde_json::Value = serde_json::from_str(&listed.output).expect(&listed.complained);
     assert_eq!(answer["rows"][0]["key"], "req-6", "{listed:?}");
     assert_eq!(answer["rows"][0]["order"], "T-906");
 }

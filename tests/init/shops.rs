@@ -123,7 +123,7 @@ async fn foreign_keys_lead_to_code_currency_and_email_and_broken_json_does_no_ha
         [json!([7, "wire", null]), json!([8, "stripe", null])]
     );
     let checked = place.run(&["check"]);
-    assert!(checked.said.contains("34.00"), "{checked:?}");
+    assert!(checked.output.contains("34.00"), "{checked:?}");
     for term in ["TH-706", "guest6@example.org"] {
         let ran = place.run(&["triage", term]);
         assert!(format!("{ran:?}").contains("EUR 16.00"), "{ran:?}");
@@ -206,7 +206,7 @@ async fn a_key_of_another_account_teaches_nothing_and_the_file_still_works() {
     let place = with_provider(place, &stripe);
     let ran = place.run(&["init", "--yes"]);
     assert!(
-        ran.code == 0 && ran.said.contains("found none of 5"),
+        ran.code == 0 && ran.output.contains("found none of 5"),
         "{ran:?}"
     );
     let text = configuration(&place);
@@ -245,7 +245,7 @@ async fn an_unpaid_order_stands_in_for_its_payment_and_keeps_its_id_when_it_is_p
     );
     assert!(!text.contains(".finish"), "{text}");
     let ran = place.run(&["triage", "BREAD5"]);
-    assert!(ran.said.contains("14.90"), "{ran:?}");
+    assert!(ran.output.contains("14.90"), "{ran:?}");
 }
 
 #[tokio::test]

@@ -11,7 +11,7 @@ use crate::support::stripe::Fault;
 const PRODUCTION: &str = "[environments.prod]\nkind = 'production'";
 
 #[tokio::test]
-async fn silence_is_no_proof_until_every_sampled_payment_is_found() {
+async fn absence_is_no_proof_until_every_sampled_payment_is_found() {
     let mut shop = Shop::open().await;
     shop.add_row(1, "new", "", 600).await;
     let evidence = shop.look_up(1).await;
@@ -63,13 +63,13 @@ async fn a_calibration_is_made_once() {
 #[tokio::test(flavor = "multi_thread")]
 async fn the_doctor_reports_mode_rights_links_and_what_was_found() {
     let mut shop = Shop::open().await;
-    let said = shop
+    let output = shop
         .machine(PRODUCTION, "rk_test_1", "")
         .run(&["doctor"])
-        .said;
+        .output;
     assert!(
-        said.contains("Replace the API key in UNSTUCK_STRIPE_KEY with a live key"),
-        "{said}"
+        output.contains("Replace the API key in UNSTUCK_STRIPE_KEY with a live key"),
+        "{output}"
     );
 
     shop.add_row(1, "paid", "pi_1", 600).await;
@@ -77,26 +77,26 @@ async fn the_doctor_reports_mode_rights_links_and_what_was_found() {
     shop.pay("1", 600, &paid);
     shop.stripe.set_fault(Some(Fault::Forbidden("disputes")));
     let header = "headers = { Stripe-Account = 'acct_1' }";
-    let said = shop
+    let output = shop
         .machine(PRODUCTION, "rk_live_1", header)
         .run(&["doctor"])
-        .said;
+        .output;
     for line in [
         "ok  provider stripe: live mode; found 1 of 1 recent paid payments",
         "ok  provider stripe: links = { order_code = \"metadata.cart\" }",
         "!!  provider stripe: cannot list disputes by time: 403",
     ] {
-        assert!(said.contains(line), "{said}");
+        assert!(output.contains(line), "{output}");
     }
 
     let wrong = format!("{header}\nlinks = {{ order_code = 'metadata.code' }}");
-    let said = shop
+    let output = shop
         .machine(PRODUCTION, "rk_live_1", &wrong)
         .run(&["doctor"])
-        .said;
+        .output;
     assert!(
-        said.contains("pi_1 has metadata.cart. Correct `links`"),
-        "{said}"
+        output.contains("pi_1 has metadata.cart. Correct `links`"),
+        "{output}"
     );
 }
 
@@ -122,7 +122,7 @@ async fn wrong_links_and_headers_are_refused_with_their_line() {
         ),
     ] {
         let ran = shop.machine(PRODUCTION, "rk_live_1", line).run(&["doctor"]);
-        let output = format!("{}{}", ran.said, ran.complained);
+        let output = format!("{}{}", ran.output, ran.complained);
         assert!(
             output.contains(message) && output.contains("unstuck.toml:6"),
             "{ran:?}"

@@ -81,7 +81,7 @@ async fn the_intents_alone_do_not_prove_absence() {
     shop.add_row(1, "new", "", 600).await;
     shop.stripe.set_fault(Some(Fault::Forbidden("charges")));
     let evidence = shop.look_up(1).await;
-    assert_eq!(evidence.outcome.word(), "PROVIDER DID NOT ANSWER");
+    assert_eq!(evidence.outcome.as_str(), "PROVIDER DID NOT ANSWER");
 }
 
 #[tokio::test]

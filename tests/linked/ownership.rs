@@ -26,7 +26,7 @@ async fn a_neighbours_charge_is_left_out_and_a_strangers_is_listed() {
     assert_eq!(charges(&shop.look_up(1).await), ["pi_stray Succeeded?"]);
     let paid = shop.look_up(2).await;
     assert_eq!(charges(&paid), ["pi_next Succeeded", "pi_stray Succeeded?"]);
-    assert_eq!(paid.outcome.word(), "CAPTURED");
+    assert_eq!(paid.outcome.as_str(), "CAPTURED");
 }
 
 #[tokio::test]
@@ -79,7 +79,7 @@ async fn a_default_field_that_holds_other_numbers_hides_no_charge() {
 
 #[track_caller]
 fn first_step(ran: &Ran, field: &str) -> String {
-    let json: Value = serde_json::from_str(&ran.said).unwrap_or_else(|_| panic!("{ran:?}"));
+    let json: Value = serde_json::from_str(&ran.output).unwrap_or_else(|_| panic!("{ran:?}"));
     let value = json["steps"][0][field].as_str();
     value.unwrap_or_else(|| panic!("{ran:?}")).to_owned()
 }
@@ -107,7 +107,7 @@ async fn the_orders_only_charge_is_adopted_with_approval_and_an_own_one_without(
     let apply = |payment: &str| {
         let planned = dana.run(&["resume", "payment", payment, "--json"]);
         assert_eq!(first_step(&planned, "step"), "adopt", "{planned:?}");
-        let plan: Value = serde_json::from_str(&planned.said).unwrap();
+        let plan: Value = serde_json::from_str(&planned.output).unwrap();
         let plan = plan["plan"].as_str().unwrap().to_owned();
         let reason = "The provider has taken the money";
         dana.run(&[

@@ -60,7 +60,7 @@ fn run(place: &Place, words: &[&str], code: i32) -> Ran {
 
 #[track_caller]
 fn check(place: &Place, code: i32) -> Value {
-    serde_json::from_str(&run(place, &["check", "--json"], code).said).unwrap()
+    serde_json::from_str(&run(place, &["check", "--json"], code).output).unwrap()
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -92,7 +92,7 @@ async fn abandoned_payments_have_their_own_count_and_no_alarm() {
     );
 
     shop.stripe.take_requests();
-    let metrics = run(&place, &["check", "--format", "prometheus"], 0).said;
+    let metrics = run(&place, &["check", "--format", "prometheus"], 0).output;
     assert!(metrics.contains("unstuck_open_not_at_risk{kind=\"abandoned\"} 3"));
     assert!(metrics.contains("unstuck_signal_rows{signal=\"unknown\"} 0"));
     assert_eq!(shop.stripe.take_requests(), 0, "the first run is continued");
@@ -140,7 +140,7 @@ async fn without_calibration_or_key_nothing_is_ok() {
     assert_eq!(answer["live_reconciliation"][0]["to"], Value::Null);
     let without_key = run(&place.with("UNSTUCK_STRIPE_KEY", ""), &["check"], 3);
     assert!(
-        without_key.said.contains("UNSTUCK_STRIPE_KEY"),
+        without_key.output.contains("UNSTUCK_STRIPE_KEY"),
         "{without_key:?}"
     );
 }
@@ -203,7 +203,10 @@ async fn a_state_file_is_private_and_a_damaged_one_is_replaced() {
     assert!(shop.stripe.take_requests() > 0, "another key starts anew");
 
     let homeless = run(&shop.machine("").with("HOME", ""), &["check"], 2);
-    assert!(homeless.said.contains("Set XDG_STATE_HOME"), "{homeless:?}");
+    assert!(
+        homeless.output.contains("Set XDG_STATE_HOME"),
+        "{homeless:?}"
+    );
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -221,7 +224,7 @@ async fn an_acknowledged_finding_leaves_the_alarm_until_it_gets_worse() {
     check(&place, 1);
     assert!(
         run(&place, &["findings"], 1)
-            .said
+            .output
             .contains("P4 stripe pi_1")
     );
     assert!(

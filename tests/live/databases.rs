@@ -18,7 +18,7 @@ const GATE: &str = "CREATE SEQUENCE gate MINVALUE 0; ALTER TABLE pays RENAME TO 
 async fn two_shops() -> (Shop, Shop, Reconciler) {
     let stripe = start_stripe().await;
     let mut eu = Shop::on(stripe.clone(), 1).await;
-    let mut us = Shop::on(stripe, 101).await;
+    let mut us = Shop::on(stripe.clone(), 101).await;
     for (shop, order) in [(&mut eu, 10), (&mut us, 110)] {
         shop.sell(order, HOUR).await;
         shop.set(order, "state = 'failed'").await;

@@ -7,7 +7,7 @@ use serde_json::Value;
 use sqlx::postgres::PgConnectOptions;
 
 use engine::live::{Persistence, Reconciler, storage_key};
-use payments::live::{KeyFormat, State};
+use payments::live::{KeyFormat, ReconciliationState};
 use provider::{HttpProvider, Limits};
 use store::options::StoreOptions;
 use store::postgres::PgStore;
@@ -67,7 +67,7 @@ async fn the_key_and_the_settings_follow_values_and_not_layout() {
 #[test]
 fn a_released_state_is_read_whole() {
     let stored = include_str!("../fixtures/live_state/format-1.json");
-    let state: State = serde_json::from_str(stored).unwrap();
+    let state: ReconciliationState = serde_json::from_str(stored).unwrap();
     assert_eq!(
         serde_json::to_value(state).unwrap(),
         serde_json::from_str::<Value>(stored).unwrap()

@@ -55,7 +55,7 @@ fn plan(service: &Service) -> String {
     id.unwrap_or_else(|| panic!("{planned}")).to_owned()
 }
 
-fn apply_words(plan: &str) -> Vec<&str> {
+fn apply_arguments(plan: &str) -> Vec<&str> {
     let reason = "The provider has the money";
     vec![
         "resume", "--apply", plan, "--act", "--reason", reason, "--ticket", "INC-1", "--json",
@@ -63,7 +63,7 @@ fn apply_words(plan: &str) -> Vec<&str> {
 }
 
 fn first_step(ran: &Ran) -> Value {
-    let printed: Value = serde_json::from_str(&ran.said).unwrap_or_else(|_| panic!("{ran:?}"));
+    let printed: Value = serde_json::from_str(&ran.output).unwrap_or_else(|_| panic!("{ran:?}"));
     printed["steps"][0].clone()
 }
 
@@ -81,16 +81,16 @@ async fn the_step_is_named_and_the_decision_waits_for_payment_and_order() {
     assert_eq!(answer["application_steps"], json!([FILLED]), "{answer}");
 
     let plan = plan(&service);
-    let applied = first_step(&service.place.run(&apply_words(&plan)));
+    let applied = first_step(&service.place.run(&apply_arguments(&plan)));
     assert_eq!(applied["result"], "waiting_for_service", "{applied}");
     let detail = applied["detail"].as_str().unwrap();
     assert!(detail.ends_with(FILLED), "{detail}");
 
     service.record_as_paid("k-1", "ch_1").await;
-    let watch = [apply_words(&plan), vec!["--watch", "1s"]].concat();
+    let watch = [apply_arguments(&plan), vec!["--watch", "1s"]].concat();
     let half = service.place.run(&watch);
     assert_eq!(half.code, 1, "{half:?}");
-    assert!(half.said.contains("its order is not paid"), "{half:?}");
+    assert!(half.output.contains("its order is not paid"), "{half:?}");
 
     pay_order(&mut service).await;
     let whole = service.place.run(&watch);
@@ -102,19 +102,21 @@ async fn the_step_is_named_and_the_decision_waits_for_payment_and_order() {
 async fn a_login_that_only_reads_is_told_the_step_and_can_watch() {
     let mut service = Box::pin(stuck(STEP)).await;
     service.ground.run("DROP SCHEMA unstuck CASCADE").await;
-    let told = service
+    let reported = service
         .place
         .run(&["resume", "acme", "k-1", "--watch", "1s"]);
     assert!(
-        told.said.contains(&format!("YOUR STEP: {FILLED}")),
-        "{told:?}"
+        reported.output.contains(&format!("YOUR STEP: {FILLED}")),
+        "{reported:?}"
     );
-    assert!(told.said.contains("No plan."), "{told:?}");
+    assert!(reported.output.contains("No plan."), "{reported:?}");
     assert!(
-        told.said.contains("acme/k-1  waiting for your service"),
-        "{told:?}"
+        reported
+            .output
+            .contains("acme/k-1  waiting for your service"),
+        "{reported:?}"
     );
-    assert_eq!(told.code, 1);
+    assert_eq!(reported.code, 1);
 
     let mut console = Launch::unstuck(&["--poll", "1"])
         .folder(service.place.path())
@@ -136,18 +138,18 @@ async fn the_command_runs_once_after_the_guard_and_is_logged() {
     let mut service = Box::pin(stuck_with_script(script, "")).await;
     let shown = service.place.run(&["resume", "acme", "k-1", "--json"]);
     assert!(
-        shown.said.contains("/bin/sh finish.sh NO-7 ch_1"),
+        shown.output.contains("/bin/sh finish.sh NO-7 ch_1"),
         "{shown:?}"
     );
     let plan = plan(&service);
-    let mut without_act = apply_words(&plan);
+    let mut without_act = apply_arguments(&plan);
     without_act.retain(|word| *word != "--act");
     assert_eq!(service.place.run(&without_act).code, 1);
     assert_eq!(runs(&service), "");
 
     let mut apply = service
         .place
-        .command(&[apply_words(&plan), vec!["--watch", "2m"]].concat());
+        .command(&[apply_arguments(&plan), vec!["--watch", "2m"]].concat());
     let apply = apply.stdout(Stdio::piped()).spawn().unwrap();
     let has_ended =
         "SELECT count(*) FROM unstuck.action_log WHERE action = 'command' AND result = 'done'";
@@ -162,7 +164,7 @@ async fn the_command_runs_once_after_the_guard_and_is_logged() {
     let applied = Ran::from(apply.wait_with_output().unwrap());
     assert_eq!(first_step(&applied)["result"], "done", "{applied:?}");
 
-    assert_eq!(service.place.run(&apply_words(&plan)).code, 0);
+    assert_eq!(service.place.run(&apply_arguments(&plan)).code, 0);
     assert_eq!(runs(&service), "NO-7 ch_1 demo []\n");
     assert_eq!(
         service.ground.text(COMMAND_LOG).await,
@@ -176,22 +178,22 @@ async fn a_failed_command_ends_its_decision_and_runs_again_only_with_a_new_plan(
     let script = "echo run >> runs; echo 'no such order' >&2; exit 3";
     let mut service = Box::pin(stuck_with_script(script, "")).await;
     let first = plan(&service);
-    let failed = service.place.run(&apply_words(&first));
+    let failed = service.place.run(&apply_arguments(&first));
     assert_eq!(
         first_step(&failed)["result"],
         "command_failed",
         "{failed:?}"
     );
     assert!(
-        failed.said.contains("exit status 3: no such order"),
+        failed.output.contains("exit status 3: no such order"),
         "{failed:?}"
     );
     assert_eq!(failed.code, 1);
     assert_eq!(service.json(&["check"])["waiting_for_service"], 0);
 
-    service.place.run(&apply_words(&first));
+    service.place.run(&apply_arguments(&first));
     assert_eq!(runs(&service), "run\n");
-    service.place.run(&apply_words(&plan(&service)));
+    service.place.run(&apply_arguments(&plan(&service)));
     assert_eq!(runs(&service), "run\nrun\n");
     let log = service.ground.text(COMMAND_LOG).await;
     assert_eq!(log.matches("failed: ").count(), 2, "{log}");
@@ -235,12 +237,12 @@ async fn no_command_runs_when_the_last_look_or_the_configuration_differs() {
         config.replace("\"{ref}\"]", "\"{ref}\", \"--force\"]"),
     )
     .unwrap();
-    let changed = service.place.run(&apply_words(&plan));
+    let changed = service.place.run(&apply_arguments(&plan));
     assert_eq!(first_step(&changed)["result"], "skipped", "{changed:?}");
 
     std::fs::write(&file, config).unwrap();
     service.provider.refund_after("k-1", 1);
-    let refunded = service.place.run(&apply_words(&plan));
+    let refunded = service.place.run(&apply_arguments(&plan));
     assert_eq!(first_step(&refunded)["result"], "skipped", "{refunded:?}");
     assert_eq!(runs(&service), "");
 }

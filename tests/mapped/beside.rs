@@ -2,7 +2,7 @@
 
 use guard::server::DisabledReason;
 use monitor::snapshot::Signal;
-use payments::evidence::told::{Says, Told};
+use payments::evidence::reported::{ReportedChange, Says};
 use payments::ids::RecordId;
 use payments::time::Seconds;
 use triage::search_term::SearchTerm;
@@ -83,7 +83,7 @@ async fn rates_calls_and_events_are_read_from_a_teams_own_tables() {
 
     // The refund counts; the forged event does not, though the service applied it.
     let id = RecordId::new("payment", "00000000-0000-0000-0000-000000000002");
-    let told = Told::in_timeline(
+    let reported = ReportedChange::in_timeline(
         store
             .record_facts(&id)
             .await
@@ -94,7 +94,7 @@ async fn rates_calls_and_events_are_read_from_a_teams_own_tables() {
             .unwrap(),
     );
     assert_eq!(
-        told.iter().map(|one| one.says).collect::<Vec<_>>(),
+        reported.iter().map(|one| one.says).collect::<Vec<_>>(),
         [Says::Refunded]
     );
     assert_eq!(
@@ -200,7 +200,7 @@ async fn a_column_of_the_wrong_type_is_named_with_its_line() {
         ),
     ] {
         let (_ground, store) = opened(TRANSFERS, &described).await;
-        let said = store.connect().await.unwrap_err().to_string();
-        assert!(said.contains(expected), "{said}");
+        let output = store.connect().await.unwrap_err().to_string();
+        assert!(output.contains(expected), "{output}");
     }
 }

@@ -100,14 +100,14 @@ async fn carry_out(service: &mut PgConnection, id: i64) -> (String, String) {
         "SELECT outcome, coalesce(why, '') FROM unstuck.recoverer_take($1, 'pod-1')",
     )
     .bind(id);
-    let said: (String, String) = take.fetch_one(&mut *tx).await.unwrap();
-    if said.0 == "taken" {
+    let output: (String, String) = take.fetch_one(&mut *tx).await.unwrap();
+    if output.0 == "taken" {
         let paid =
             "UPDATE shop.transfers SET state = 'SETTLED' WHERE invoice = 2 AND state IN ('SENT')";
         assert_eq!(tx.execute(paid).await.unwrap().rows_affected(), 1);
     }
     tx.commit().await.unwrap();
-    said
+    output
 }
 
 async fn close(service: &mut PgConnection, id: i64, how: &str) -> (String, String) {
@@ -160,7 +160,7 @@ async fn a_payment_is_decided_here_and_finished_by_the_services_own_code() {
     let decided = lines.last().unwrap();
     let stored = decided.read_back(&facts(&store).await);
     assert!(
-        matches!(&stored, ReadBack::Yes(said) if said.contains("waiting for your service")),
+        matches!(&stored, ReadBack::Yes(output) if output.contains("waiting for your service")),
         "{stored:?}"
     );
 
@@ -207,7 +207,7 @@ async fn whoever_comes_second_changes_nothing() {
         worker(&mut ground, "pod").await,
     );
     let (a, b) = tokio::join!(carry_out(&mut one, 1), carry_out(&mut two, 1));
-    let taken = [&a, &b].iter().filter(|said| said.0 == "taken").count();
+    let taken = [&a, &b].iter().filter(|output| output.0 == "taken").count();
     assert_eq!(taken, 1, "{a:?} {b:?}");
 }
 
@@ -225,10 +225,10 @@ async fn a_late_worker_and_another_status_in_between_are_refused() {
     ground
         .run("UPDATE shop.transfers SET state = 'BOUNCED' WHERE invoice = 2")
         .await;
-    let said = carry_out(&mut service, 1).await;
+    let output = carry_out(&mut service, 1).await;
     assert!(
-        said.0 == "refused" && said.1.contains("row changed"),
-        "{said:?}"
+        output.0 == "refused" && output.1.contains("row changed"),
+        "{output:?}"
     );
     assert_eq!(ground.text(STATE).await, "BOUNCED b2");
     ground
@@ -237,10 +237,10 @@ async fn a_late_worker_and_another_status_in_between_are_refused() {
     ground
         .run("UPDATE unstuck.decision SET not_after = now() - interval '1 second'")
         .await;
-    let said = carry_out(&mut service, 1).await;
+    let output = carry_out(&mut service, 1).await;
     assert!(
-        said.0 == "refused" && said.1.contains("claimed until"),
-        "{said:?}"
+        output.0 == "refused" && output.1.contains("claimed until"),
+        "{output:?}"
     );
     // What nobody took in time stands in nobody's way.
     let again = store
@@ -250,7 +250,7 @@ async fn a_late_worker_and_another_status_in_between_are_refused() {
 }
 
 /// What a console sends to give the payment back to the service, by `person`.
-async fn hand_back(ground: &mut Ground, person: &str, evidence: i64, proof: i64) -> Value {
+async fn retry_request(ground: &mut Ground, person: &str, evidence: i64, proof: i64) -> Value {
     let version = sqlx::query_scalar("SELECT unstuck.service_version('payment', $1)").bind(PAYMENT);
     let version: String = version.fetch_one(&mut ground.admin).await.unwrap();
     let hashed = json!([
@@ -299,7 +299,7 @@ async fn two_people_let_the_service_charge_once() {
         .await
         .unwrap();
     let seen = nothing_found(&mut kim).await;
-    let order = hand_back(&mut ground, "kim", seen, proof).await;
+    let order = retry_request(&mut ground, "kim", seen, proof).await;
     let request = kim.go("ask", "do_ask", &order).await.done()["request_id"]
         .as_i64()
         .unwrap();
@@ -332,12 +332,12 @@ async fn two_people_let_the_service_charge_once() {
 async fn notes_are_kept_and_another_description_only_reads() {
     let (mut ground, mut options, mapping) = installed().await;
     let store = PgStore::new(options.clone());
-    for request in [Request::Note, Request::HandOver] {
+    for request in [Request::Note, Request::Escalate] {
         let outcome = store.act(arm(request, &facts(&store).await).0).await;
         assert!(matches!(outcome, Outcome::Done { .. }), "{outcome:?}");
     }
     let snapshot = store.poll().await.unwrap();
-    assert_eq!(snapshot.handed_over.value().unwrap().len(), 1);
+    assert_eq!(snapshot.escalated.value().unwrap().len(), 1);
     assert!(
         super::alarms(&snapshot).contains("1 record escalated"),
         "{}",
@@ -348,7 +348,7 @@ async fn notes_are_kept_and_another_description_only_reads() {
         .await;
     let later = PgStore::new(options.clone()).poll().await.unwrap();
     assert_eq!(
-        later.handed_over.value().unwrap().len(),
+        later.escalated.value().unwrap().len(),
         0,
         "its end takes it off the list"
     );

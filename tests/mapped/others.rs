@@ -51,6 +51,9 @@ async fn the_sheet_has_the_order_that_was_asked_for_when_others_cannot_be_found(
     service.ground.run("DROP SCHEMA unstuck CASCADE").await;
     let (ran, charges) = refunds(&service, "b-1");
     assert_eq!(charges, ["ch_2"], "{ran:?}");
-    assert!(ran.said.contains("Only this order was checked"), "{ran:?}");
+    assert!(
+        ran.output.contains("Only this order was checked"),
+        "{ran:?}"
+    );
     assert_eq!(ran.code, 3, "{ran:?}");
 }

@@ -28,7 +28,7 @@ async fn a_report_shows_a_different_amount_and_a_charge_without_a_payment() {
     let ran = service.place.run(&load);
     assert_eq!(ran.code, 1, "{ran:?}");
     for expected in ["3 lines, 3 compared, 2 breaks", "1  amount", "1  orphan"] {
-        assert!(ran.said.contains(expected), "{ran:?}");
+        assert!(ran.output.contains(expected), "{ran:?}");
     }
     let orphan = service.json(&["triage", "ch_9"]);
     assert_eq!(orphan["verdict"], "paid_not_recorded", "{orphan}");

@@ -72,7 +72,7 @@ async fn shop() -> (Ground, Stripe, Place) {
 fn ask(place: &Place, what: &str, verdict: &str, next: &str, reason: &str) -> Value {
     let ran = place.run(&["triage", what, "--lookup", "--json"]);
     let answer: Value =
-        serde_json::from_str(&ran.said).unwrap_or_else(|why| panic!("{why}: {ran:?}"));
+        serde_json::from_str(&ran.output).unwrap_or_else(|why| panic!("{why}: {ran:?}"));
     assert_eq!(
         (&answer["verdict"], &answer["next"]),
         (&json!(verdict), &json!(next)),
@@ -94,7 +94,7 @@ async fn an_answer_names_its_order_the_guests_other_order_and_a_bank_transfer() 
         once["lookup"],
         json!({"outcome": "found", "counts_as_proof": false})
     );
-    let page = place.run(&["triage", "pi_other"]).said;
+    let page = place.run(&["triage", "pi_other"]).output;
     assert!(page.contains("KQ7C"), "{page}");
 
     ask(&place, "KQ7A", "charged_once", "hand_over", "order KQ7B");

@@ -33,14 +33,17 @@ async fn a_decision_waits_until_the_rows_agree_with_it() {
     assert_eq!(service.json(&["list", "stuck"])["rows"][0]["next"], WAITING);
     let again = service.json(&["resume", "acme", "k-1"]);
     assert_eq!(again["steps"][0]["step"], "wait");
-    let shown = service.place.run(&["show", "acme", "k-1"]).said;
+    let shown = service.place.run(&["show", "acme", "k-1"]).output;
     assert!(shown.contains("Next step: wait."), "{shown}");
 
     let check = service.json(&["check"]);
     assert_eq!(check["waiting_for_service"], 1);
     assert!(has_alarm(&check, "waiting_for_service"), "{check}");
     assert!(!has_alarm(&check, "stuck"), "{check}");
-    let metrics = service.place.run(&["check", "--format", "prometheus"]).said;
+    let metrics = service
+        .place
+        .run(&["check", "--format", "prometheus"])
+        .output;
     assert!(metrics.contains("unstuck_waiting_for_service 1"));
     assert!(metrics.contains("unstuck_signal_rows{signal=\"stuck\"} 1"));
 

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use chrono::DateTime;
 use guard::action::Request;
 use guard::log::{Outcome, RefusedEvent};
-use guard::plan::{Armed, Words, draw};
+use guard::plan::{Armed, OperatorInput, draw};
 use guard::record_facts::RecordFacts;
 use payments::evidence::{
     Absence, Class, Evidence, LookupOutcome, LookupStep, Mode, Observed, ObservedMoney,
@@ -39,21 +39,22 @@ fn context(operator: &str) -> Context {
 }
 
 /// The guard, walked by a person who types everything right.
-fn arm(request: Request, dossier: &RecordFacts, context: &Context) -> Armed {
-    let now = Now(dossier.at);
-    let plan = draw(request, dossier, context, now).unwrap_or_else(|refused| panic!("{refused}"));
-    let words = Words {
+fn arm(request: Request, record_facts: &RecordFacts, context: &Context) -> Armed {
+    let now = Now(record_facts.at);
+    let plan =
+        draw(request, record_facts, context, now).unwrap_or_else(|refused| panic!("{refused}"));
+    let input = OperatorInput {
         reason: "the worker died after the provider charged".to_owned(),
         ticket: "INC-2291".to_owned(),
         phrase: plan.phrase().shown().to_owned(),
         owner: String::new(),
         incident: String::new(),
     };
-    plan.arm(dossier, &words, context, now)
+    plan.arm(record_facts, &input, context, now)
         .unwrap_or_else(|refused| panic!("{refused}"))
 }
 
-async fn dossier(store: &PgStore) -> RecordFacts {
+async fn record_facts(store: &PgStore) -> RecordFacts {
     store
         .record_facts(&stuck())
         .await
@@ -104,14 +105,14 @@ fn charged(context: &Context, started_at: DateTime<chrono::Utc>) -> Evidence {
 
 /// Looks up and stores what was said; returns the record as it then is.
 async fn looked_up(store: &PgStore, context: &Context) -> RecordFacts {
-    let before = dossier(store).await;
+    let before = record_facts(store).await;
     let armed = arm(Request::LookUp, &before, context);
     let intent = store.begin_lookup(&armed).await.unwrap();
     let kept = store
         .keep(armed, intent, &charged(context, before.at))
         .await;
     assert!(matches!(kept, Outcome::Done { .. }), "{kept:?}");
-    let after = dossier(store).await;
+    let after = record_facts(store).await;
     assert_eq!(after.evidence.len(), before.evidence.len() + 1);
     after
 }
@@ -120,8 +121,10 @@ async fn looked_up(store: &PgStore, context: &Context) -> RecordFacts {
 async fn a_charge_is_adopted_once_and_the_log_says_so() {
     let mut ground = Ground::new(Tables::Installed).await;
     let (store, context) = (ground.store(), context("kim"));
-    let dossier = looked_up(&store, &context).await;
-    let outcome = store.act(arm(Request::Resume, &dossier, &context)).await;
+    let record_facts = looked_up(&store, &context).await;
+    let outcome = store
+        .act(arm(Request::Resume, &record_facts, &context))
+        .await;
     assert!(
         matches!(&outcome, Outcome::Done { log: Some(_), .. }),
         "{outcome:?}"
@@ -132,7 +135,9 @@ async fn a_charge_is_adopted_once_and_the_log_says_so() {
         "intent lookup, outcome lookup found, intent adopt, outcome adopt done"
     );
     // The same plan again, from facts of before: refused or in conflict, and nothing happens twice.
-    let again = store.act(arm(Request::Resume, &dossier, &context)).await;
+    let again = store
+        .act(arm(Request::Resume, &record_facts, &context))
+        .await;
     assert!(
         matches!(again, Outcome::Refused { .. } | Outcome::Conflict { .. }),
         "{again:?}"
@@ -146,24 +151,24 @@ async fn a_charge_is_adopted_once_and_the_log_says_so() {
 }
 
 #[tokio::test]
-async fn a_record_is_held_noted_handed_over_and_released() {
+async fn a_record_is_held_noted_escalated_and_released() {
     let mut ground = Ground::new(Tables::Installed).await;
     let (store, context) = (ground.store(), context("kim"));
     for request in [
         Request::Hold,
         Request::Note,
         Request::Release,
-        Request::HandOver,
+        Request::Escalate,
     ] {
         let outcome = store
-            .act(arm(request, &dossier(&store).await, &context))
+            .act(arm(request, &record_facts(&store).await, &context))
             .await;
         assert!(
             matches!(outcome, Outcome::Done { .. }),
             "{request:?}: {outcome:?}"
         );
     }
-    let handed = store.poll().await.unwrap().handed_over;
+    let handed = store.poll().await.unwrap().escalated;
     assert_eq!(handed.value().unwrap().len(), 1);
     let log = ground.text(LOG).await;
     assert_eq!(log.matches("outcome").count(), 4, "{log}");
@@ -173,12 +178,12 @@ async fn a_record_is_held_noted_handed_over_and_released() {
 async fn two_consoles_resume_one_record_and_one_wins() {
     let mut ground = Ground::new(Tables::Installed).await;
     let (store, context) = (Arc::new(ground.store()), context("kim"));
-    let dossier = looked_up(&store, &context).await;
+    let record_facts = looked_up(&store, &context).await;
     let mut racing = tokio::task::JoinSet::new();
     for _ in 0..6 {
         let store = PgStore::new(ground.options());
         store.connect().await.unwrap();
-        let armed = arm(Request::Resume, &dossier, &context);
+        let armed = arm(Request::Resume, &record_facts, &context);
         racing.spawn(async move { store.act(armed).await });
     }
     let outcomes = racing.join_all().await;
@@ -206,14 +211,17 @@ async fn two_consoles_resume_one_record_and_one_wins() {
 async fn a_connection_lost_after_sending_is_unknown_and_read_back_never_repeated() {
     let mut ground = Ground::new(Tables::Installed).await;
     let (store, context) = (Arc::new(ground.store()), context("kim"));
-    let dossier = looked_up(&store, &context).await;
+    let record_facts = looked_up(&store, &context).await;
     let mut locker = ground.other().await;
     locker
         .execute("BEGIN; SELECT 1 FROM idempotency_keys WHERE key = 'k-102' FOR UPDATE")
         .await
         .unwrap();
     let acting = {
-        let (store, armed) = (Arc::clone(&store), arm(Request::Resume, &dossier, &context));
+        let (store, armed) = (
+            Arc::clone(&store),
+            arm(Request::Resume, &record_facts, &context),
+        );
         tokio::spawn(async move { store.act(armed).await })
     };
     // Cut it while it waits for our lock; before that it is not there to be cut.
@@ -255,13 +263,15 @@ async fn a_record_somebody_holds_a_lock_on_is_a_conflict_and_the_intent_is_close
     }
     let mut ground = Ground::new(Tables::Installed).await;
     let (store, context) = (ground.store(), context("kim"));
-    let dossier = looked_up(&store, &context).await;
+    let record_facts = looked_up(&store, &context).await;
     let mut locker = ground.other().await;
     locker
         .execute("BEGIN; SELECT 1 FROM idempotency_keys WHERE key = 'k-102' FOR UPDATE")
         .await
         .unwrap();
-    let outcome = store.act(arm(Request::Resume, &dossier, &context)).await;
+    let outcome = store
+        .act(arm(Request::Resume, &record_facts, &context))
+        .await;
     locker.execute("ROLLBACK").await.unwrap();
     assert!(matches!(outcome, Outcome::Conflict { .. }), "{outcome:?}");
     assert_eq!(ground.text(PAYMENT).await, "unknown -");
@@ -278,7 +288,7 @@ async fn nothing_is_sent_where_nothing_can_be_changed() {
     let ground = Ground::new(Tables::Installed).await;
     let context = context("kim");
     let first = ground.store();
-    let armed = arm(Request::Hold, &dossier(&first).await, &context);
+    let armed = arm(Request::Hold, &record_facts(&first).await, &context);
     let mut options = ground.options();
     options.environment = options.environment.map(|mut environment| {
         environment.name = "prod".to_owned();
@@ -335,7 +345,7 @@ async fn any_id_finds_its_record() {
             .is_none()
     );
     assert!(
-        dossier(&store)
+        record_facts(&store)
             .await
             .timeline
             .value()

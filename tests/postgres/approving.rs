@@ -4,7 +4,7 @@
 use guard::action::{Change, Request};
 use guard::approval::{self, ApprovalState, ResumeState};
 use guard::log::Outcome;
-use guard::plan::{Armed, Plan, Words, draw};
+use guard::plan::{Armed, OperatorInput, Plan, draw};
 use guard::plan_line::{PlanLine, ReadBack};
 use guard::record_facts::RecordFacts;
 use payments::evidence::{Absence, Evidence, LookupOutcome};
@@ -90,7 +90,7 @@ pub(super) async fn again(
 }
 
 #[tokio::test]
-async fn without_a_second_person_nothing_is_handed_back() {
+async fn without_a_second_person_nothing_is_released_for_retry() {
     let (mut ground, mut asker, mut approver) = world().await;
     let (order, request) = asked(&mut ground, &mut asker).await;
     let none = with(&order, "approval", Value::Null);
@@ -413,7 +413,7 @@ async fn an_approval_is_for_two_minutes_and_once() {
 }
 
 /// kim hands k-102 back with lee's approval; the number of the request to the recoverer.
-pub(super) async fn handed_back(
+pub(super) async fn requested_retry(
     ground: &mut Ground,
     asker: &mut Person,
     approver: &mut Person,
@@ -447,7 +447,7 @@ const STATE: &str = "SELECT string_agg(result || ' ' || operator, ', ' ORDER BY 
     WHERE (action = 'recoverer_take' AND result = 'taken') OR action = 'recoverer_close'";
 
 #[tokio::test]
-async fn a_record_is_handed_back_taken_once_and_closed_by_who_took_it() {
+async fn a_record_is_released_for_retry_taken_once_and_closed_by_who_took_it() {
     let (mut ground, mut asker, mut approver) = world().await;
     let mut recoverer = Person::new(&mut ground, "recoverer-1", &["unstuck_recoverer"]).await;
     let mut other = Person::new(&mut ground, "recoverer-2", &["unstuck_recoverer"]).await;
@@ -459,12 +459,12 @@ async fn a_record_is_handed_back_taken_once_and_closed_by_who_took_it() {
     .await
     .unwrap();
     listener.listen("unstuck_resume").await.unwrap();
-    let (_, id) = handed_back(&mut ground, &mut asker, &mut approver).await;
-    let told = tokio::time::timeout(std::time::Duration::from_secs(5), listener.recv())
+    let (_, id) = requested_retry(&mut ground, &mut asker, &mut approver).await;
+    let reported = tokio::time::timeout(std::time::Duration::from_secs(5), listener.recv())
         .await
         .unwrap()
         .unwrap();
-    assert_eq!(told.payload(), id.to_string());
+    assert_eq!(reported.payload(), id.to_string());
     let waiting: Vec<i64> = sqlx::query_scalar("SELECT id FROM unstuck.recoverer_waiting()")
         .fetch_all(&mut recoverer.line)
         .await
@@ -520,10 +520,10 @@ async fn a_record_is_handed_back_taken_once_and_closed_by_who_took_it() {
 }
 
 #[tokio::test]
-async fn a_hand_back_that_was_withdrawn_is_late_or_moved_on_is_not_taken() {
+async fn a_retry_request_that_was_withdrawn_is_late_or_moved_on_is_not_taken() {
     let (mut ground, mut asker, mut approver) = world().await;
     let mut recoverer = Person::new(&mut ground, "recoverer-1", &["unstuck_recoverer"]).await;
-    let (order, first) = handed_back(&mut ground, &mut asker, &mut approver).await;
+    let (order, first) = requested_retry(&mut ground, &mut asker, &mut approver).await;
     // Anybody may withdraw: it can only prevent a charge.
     let mut pat = Person::new(&mut ground, "pat", OPERATOR).await;
     let withdraw = with(&with(&order, "resume", first), "request", Value::Null);
@@ -540,12 +540,12 @@ async fn a_hand_back_that_was_withdrawn_is_late_or_moved_on_is_not_taken() {
         .is("refused", "already been used");
     // Late.
     ground.limit("resume_life_s", 1).await;
-    let (_, late) = handed_back(&mut ground, &mut asker, &mut approver).await;
+    let (_, late) = requested_retry(&mut ground, &mut asker, &mut approver).await;
     tokio::time::sleep(std::time::Duration::from_millis(1_100)).await;
     assert!(take(&mut recoverer, late).await.1.contains("claimed until"));
     ground.limit("resume_life_s", 900).await;
     // Another attempt.
-    let (order, moved) = handed_back(&mut ground, &mut asker, &mut approver).await;
+    let (order, moved) = requested_retry(&mut ground, &mut asker, &mut approver).await;
     ground
         .run("UPDATE idempotency_keys SET attempt = 2, locked_until = now() WHERE key = 'k-102'")
         .await;
@@ -613,7 +613,7 @@ async fn absence_is_proven_by_two_look_ups_apart_and_the_key_must_last() {
 }
 
 #[tokio::test]
-async fn a_charge_that_was_given_back_ends_as_failed_with_its_ref() {
+async fn a_charge_that_was_refunded_ends_as_failed_with_its_ref() {
     let (mut ground, mut asker, mut approver) = world().await;
     let evidence = asker.look_up("found", charge("reversed")).await;
     let order = ground.plan("kim", "reverse", evidence).await;
@@ -767,7 +767,7 @@ async fn below_the_limit_one_person_is_enough_and_a_refusal_binds() {
 #[tokio::test]
 async fn what_was_asked_and_decided_only_grows_and_nobody_sets_the_limits() {
     let (mut ground, mut asker, mut approver) = world().await;
-    handed_back(&mut ground, &mut asker, &mut approver).await;
+    requested_retry(&mut ground, &mut asker, &mut approver).await;
     for table in [
         "approval_request",
         "approval_decision",
@@ -890,12 +890,12 @@ impl Desk {
             .unwrap_or_else(|refused| panic!("{refused}"))
     }
 
-    fn words(plan: &Plan) -> Words {
-        Words {
+    fn words(plan: &Plan) -> OperatorInput {
+        OperatorInput {
             reason: "two look-ups found nothing".to_owned(),
             ticket: "INC-2291".to_owned(),
             phrase: plan.phrase().shown().to_owned(),
-            ..Words::default()
+            ..OperatorInput::default()
         }
     }
 
@@ -907,7 +907,7 @@ impl Desk {
 }
 
 #[tokio::test]
-async fn a_plan_is_asked_for_approved_and_handed_back_from_two_consoles() {
+async fn a_plan_is_asked_for_approved_and_released_for_retry_from_two_consoles() {
     let mut ground = Ground::new(Tables::Installed).await;
     ground.limit("settle_s", 0).await;
     ground.nothing_found(400).await;
@@ -916,7 +916,7 @@ async fn a_plan_is_asked_for_approved_and_handed_back_from_two_consoles() {
     let facts = kim.look_up().await;
     let plan = kim.plan(Request::Resume, &facts);
     assert!(
-        matches!(plan.change(), Change::HandBack { .. }),
+        matches!(plan.change(), Change::LetRetry { .. }),
         "{:?}",
         plan.change()
     );
@@ -940,9 +940,9 @@ async fn a_plan_is_asked_for_approved_and_handed_back_from_two_consoles() {
     let own = lee.look_up().await;
     let phrase = approval::approvable(&request, &own, &lee.context)
         .unwrap_or_else(|refused| panic!("{refused}"));
-    let typed = Words {
+    let typed = OperatorInput {
         phrase: phrase.shown().to_owned(),
-        ..Words::default()
+        ..OperatorInput::default()
     };
     let yes = approval::approve(&request, &own, &typed, &lee.context)
         .unwrap_or_else(|refused| panic!("{refused}"));
@@ -956,7 +956,7 @@ async fn a_plan_is_asked_for_approved_and_handed_back_from_two_consoles() {
     let promise = plan
         .promises()
         .iter()
-        .find(|promise| matches!(promise, PlanLine::HandedBack { .. }))
+        .find(|promise| matches!(promise, PlanLine::RetryRequested { .. }))
         .unwrap()
         .clone();
     let outcome = kim.store.act(kim.arm(plan, &facts)).await;
@@ -978,7 +978,7 @@ async fn a_plan_is_asked_for_approved_and_handed_back_from_two_consoles() {
     tokio::time::sleep(std::time::Duration::from_millis(1_100)).await;
     let resume = kim.read().await.resumes[0].clone();
     assert_eq!(resume.state, ResumeState::Unanswered);
-    let back = approval::withdraw_hand_back(&resume, "", &kim.context)
+    let back = approval::withdraw_retry_request(&resume, "", &kim.context)
         .unwrap_or_else(|refused| panic!("{refused}"));
     let outcome = kim.store.consent(back).await;
     assert!(matches!(outcome, Outcome::Done { .. }), "{outcome:?}");

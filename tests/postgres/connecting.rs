@@ -188,8 +188,8 @@ async fn each_way_to_fail_has_its_own_sentence() {
     let sockets = folder.join("s").display().to_string();
     let (name, user) = (ground.database.name().to_owned(), ground.login.name.clone());
     let password = ground.login.password.clone();
-    let silent = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
-    let silent = silent.local_addr().unwrap().port();
+    let unanswered = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let unanswered = unanswered.local_addr().unwrap().port();
     let server = format!("port={port} user={user} dbname={name}");
     let ways: [(String, &[&str]); 9] = [
         (
@@ -208,7 +208,7 @@ async fn each_way_to_fail_has_its_own_sentence() {
             &["/nowhere/.s.PGSQL.5432 does not exist", "PGHOST"],
         ),
         (
-            format!("host=127.0.0.1 port={silent} connect_timeout=1"),
+            format!("host=127.0.0.1 port={unanswered} connect_timeout=1"),
             &["did not respond within 1 s"],
         ),
         (

@@ -3,7 +3,7 @@
 
 use serde_json::{Value, json};
 
-use super::approving::{again, approve, handed_back, take, world};
+use super::approving::{again, approve, requested_retry, take, world};
 use super::{SAME_USER, UNDECIDED};
 use crate::support::people::{Person, charge, with};
 use crate::support::store::{Ground, Tables};
@@ -23,7 +23,7 @@ async fn dispute(
     person: &mut Person,
     ground: &mut Ground,
     look_up: i64,
-) -> crate::support::people::Said {
+) -> crate::support::people::FunctionResult {
     let order = ground.plan(person.name, "dispute", look_up).await;
     person.go("dispute", "do_dispute", &order).await
 }
@@ -93,7 +93,7 @@ async fn a_forged_charge_no_longer_stops_an_honest_adopt_which_then_needs_a_seco
 async fn a_disputed_look_up_is_never_proof_that_nothing_was_charged() {
     let (mut ground, mut kim, mut lee) = world().await;
     let mut pod = Person::new(&mut ground, "recoverer-1", &["unstuck_recoverer"]).await;
-    let (order, given) = handed_back(&mut ground, &mut kim, &mut lee).await;
+    let (order, given) = requested_retry(&mut ground, &mut kim, &mut lee).await;
     let used = order["evidence_id"].as_i64().unwrap();
     // Handed back on a look-up that is not believed any more: the recoverer charges nobody.
     dispute(&mut lee, &mut ground, used).await.done();
@@ -143,7 +143,7 @@ async fn a_disputed_charge_still_stops_every_end_but_being_adopted() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn it_is_said_on_the_command_line_and_read_with_the_record() {
+async fn it_is_reported_on_the_command_line_and_read_with_the_record() {
     let mut ground = Ground::new(Tables::Installed).await;
     let mut mallory = Person::new(&mut ground, "mallory", OPERATOR).await;
     let lie = format!("ev_{}", mallory.look_up("found", forged()).await);
@@ -172,7 +172,7 @@ async fn it_is_said_on_the_command_line_and_read_with_the_record() {
     assert!(
         ran.code == 0
             && ran
-                .said
+                .output
                 .contains("is disputed, and the record is escalated"),
         "{ran:?}"
     );

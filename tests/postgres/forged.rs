@@ -19,7 +19,11 @@ async fn ask(asker: &mut Person, order: &Value) -> Value {
     with(order, "approval", request)
 }
 
-async fn approve(approver: &mut Person, order: &Value, own: i64) -> crate::support::people::Said {
+async fn approve(
+    approver: &mut Person,
+    order: &Value,
+    own: i64,
+) -> crate::support::people::FunctionResult {
     let answer = with(
         &with(order, "request", order["approval"].clone()),
         "verdict",
@@ -66,7 +70,7 @@ async fn a_look_up_from_before_the_last_call_is_no_ground_to_act_on() {
 }
 
 #[tokio::test]
-async fn look_ups_that_differ_in_what_was_given_back_or_whose_it_is_do_not_agree() {
+async fn look_ups_that_differ_in_what_was_refunded_or_whose_it_is_do_not_agree() {
     let mut ground = Ground::new(Tables::Installed).await;
     ground
         .run("SELECT unstuck.set_environment('demo', 'production')")
@@ -80,10 +84,10 @@ async fn look_ups_that_differ_in_what_was_given_back_or_whose_it_is_do_not_agree
     };
     let mut captured = changed("refunded", Value::Null);
     captured[0]["captured"] = json!(4200);
-    let mut given_back = changed("captured", Value::Null);
-    given_back[0]["refunded"] = json!(4200);
+    let mut refunded = changed("captured", Value::Null);
+    refunded[0]["refunded"] = json!(4200);
     let cases = [
-        (captured, given_back),
+        (captured, refunded),
         (
             charge("succeeded"),
             changed("provider_key", json!("pay:acme:k-999")),
@@ -207,8 +211,8 @@ async fn a_hold_ends_before_the_provider_may_forget_the_key() {
             .is("refused", "may forget the key");
     }
     ground.limit("max_key_retention_s", 4_300).await;
-    let silent = with(&order, "key_retention_s", Value::Null);
-    kim.go("hold", "do_hold", &silent)
+    let unanswered = with(&order, "key_retention_s", Value::Null);
+    kim.go("hold", "do_hold", &unanswered)
         .await
         .is("refused", "may forget the key");
     kim.go(
@@ -239,7 +243,7 @@ async fn an_order_that_cannot_be_read_is_refused_and_closes_its_intent() {
         ("approval", json!("all")),
         ("scope", json!(7)),
     ] {
-        let said = kim
+        let output = kim
             .go("adopt", "do_adopt", &with(&order, field, value.clone()))
             .await;
         // An approval is not looked at where none is needed.
@@ -249,8 +253,8 @@ async fn an_order_that_cannot_be_read_is_refused_and_closes_its_intent() {
             "refused"
         };
         assert!(
-            said.outcome == fine || said.outcome == "conflict",
-            "{field} {value}: {said:?}"
+            output.outcome == fine || output.outcome == "conflict",
+            "{field} {value}: {output:?}"
         );
     }
     assert_eq!(ground.text(PAYMENT).await, "succeeded ch_102");

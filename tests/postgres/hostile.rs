@@ -8,7 +8,7 @@ use sqlx::{Connection, Executor};
 use store::install;
 use store::options::StoreOptions;
 
-use super::approving::{handed_back, take, world};
+use super::approving::{requested_retry, take, world};
 use crate::support::people::{Person, charge, with};
 use crate::support::store::{Ground, Tables, demo, server_timers};
 
@@ -23,7 +23,7 @@ const ELSEWHERE: [(&str, &str); 5] = [
 ];
 
 #[tokio::test]
-async fn a_recoverer_in_another_time_zone_takes_what_was_handed_back() {
+async fn a_recoverer_in_another_time_zone_takes_what_was_released_for_retry() {
     let (mut ground, mut kim, mut lee) = world().await;
     // One column of each kind that the settings write differently.
     ground
@@ -38,7 +38,7 @@ async fn a_recoverer_in_another_time_zone_takes_what_was_handed_back() {
             .await
             .unwrap();
     }
-    let (_, given) = handed_back(&mut ground, &mut kim, &mut lee).await;
+    let (_, given) = requested_retry(&mut ground, &mut kim, &mut lee).await;
     assert_eq!(
         take(&mut pod, given).await,
         ("taken".to_owned(), String::new())

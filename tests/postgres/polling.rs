@@ -21,7 +21,7 @@ fn count(snapshot: &Snapshot, signal: Signal) -> Option<u64> {
 }
 
 /// Does everything that is due beside the polls.
-async fn all_beside(store: &PgStore) {
+async fn run_background_work(store: &PgStore) {
     while store.run_background().await.unwrap() != Background::Idle {}
 }
 
@@ -38,7 +38,7 @@ const OURS: &str = "SELECT count(*) FROM pg_stat_activity WHERE datname = curren
 const CUT: &str = "SELECT count(pg_terminate_backend(pid)) FROM pg_stat_activity WHERE datname = current_database() AND application_name = 'unstuck'";
 
 #[tokio::test]
-async fn a_poll_shows_the_clean_books_and_everything_is_known() {
+async fn a_poll_shows_the_clean_payment_rows_and_everything_is_known() {
     let ground = Ground::new(Tables::Installed).await;
     let store = ground.store();
     let snapshot = store.poll().await.unwrap();
@@ -63,9 +63,9 @@ async fn a_poll_shows_the_clean_books_and_everything_is_known() {
     assert_eq!(snapshot.offenders.why_not(), None);
     assert_eq!(snapshot.changes.why_not(), None);
     assert_eq!(snapshot.log.why_not(), None);
-    assert_eq!(snapshot.handed_over.why_not(), None);
+    assert_eq!(snapshot.escalated.why_not(), None);
     assert_eq!(snapshot.rules.len(), 16);
-    all_beside(&store).await;
+    run_background_work(&store).await;
     let snapshot = store.poll().await.unwrap();
     for report in &snapshot.rules {
         let audited = matches!(
@@ -108,7 +108,7 @@ async fn a_fresh_breach_is_seen_by_the_window_of_a_poll_and_an_old_one_by_the_au
         "{:?}",
         state(&before, "I1")
     );
-    all_beside(&late).await;
+    run_background_work(&late).await;
     let after = late.poll().await.unwrap();
     let violated = |snapshot: &Snapshot| {
         let broken = snapshot
@@ -174,7 +174,7 @@ async fn the_hour_of_requests_is_counted_once() {
     let store = ground.store();
     for _ in 0..3 {
         store.poll().await.unwrap();
-        all_beside(&store).await;
+        run_background_work(&store).await;
     }
     let rates = store.poll().await.unwrap().rates;
     let rates = rates.value().unwrap();
@@ -241,7 +241,7 @@ async fn a_store_that_connects_while_a_table_is_locked_looks_again() {
     let store = ground.store();
     let off = store.connect().await.unwrap().off;
     assert!(
-        off.iter().any(|panel| panel.question == "get_pulse"),
+        off.iter().any(|panel| panel.query == "get_pulse"),
         "{off:?}"
     );
     assert!(
@@ -266,7 +266,7 @@ async fn an_audit_that_does_not_finish_is_not_known() {
         .execute("BEGIN; LOCK TABLE saga_steps IN ACCESS EXCLUSIVE MODE")
         .await
         .unwrap();
-    all_beside(&store).await;
+    run_background_work(&store).await;
     locker.execute("ROLLBACK").await.unwrap();
     let snapshot = store.poll().await.unwrap();
     let RuleState::NotKnown { why } = state(&snapshot, "I13") else {
@@ -355,7 +355,7 @@ async fn a_right_that_was_taken_away_is_named_and_only_its_panels_are_off() {
     let pulse = facts
         .off
         .iter()
-        .find(|panel| panel.question == "get_pulse")
+        .find(|panel| panel.query == "get_pulse")
         .unwrap();
     assert!(
         pulse.why.contains("permission denied for table outbox"),
@@ -393,7 +393,7 @@ async fn a_column_that_goes_while_the_console_runs_is_named_and_its_return_is_se
     ground
         .run("ALTER TABLE webhook_events RENAME COLUMN came_at TO received_at")
         .await;
-    all_beside(&store).await;
+    run_background_work(&store).await;
     assert!(store.poll().await.unwrap().signals.value().is_some());
 }
 
@@ -409,7 +409,7 @@ async fn a_right_that_is_granted_while_the_console_runs_shows_by_itself() {
     store.connect().await.unwrap();
     assert_eq!(count(&store.poll().await.unwrap(), Signal::Stuck), None);
     ground.run("GRANT SELECT ON outbox TO unstuck_reader").await;
-    all_beside(&store).await;
+    run_background_work(&store).await;
     assert_eq!(count(&store.poll().await.unwrap(), Signal::Stuck), Some(2));
 }
 

@@ -95,13 +95,14 @@ async fn without_the_time_keys_are_kept_it_is_not_known_who_else() {
     options.policy.rules.retention_s = None;
     let store = PgStore::new(options);
     for cause in [Cause::KeyExpired, Cause::RecordDeleted] {
-        let said = store
+        let output = store
             .others(cause, store.poll().await.unwrap().db_now)
             .await;
         assert!(
-            said.as_ref()
+            output
+                .as_ref()
                 .is_err_and(|why| why.to_string().contains("retention")),
-            "{said:?}"
+            "{output:?}"
         );
     }
 }
@@ -203,12 +204,12 @@ async fn a_timeline_says_what_was_stored_by_reference_and_what_had_no_key() {
                ('acme', 'PUT', '/checkouts', 'X-honest', 202, 'pod-a'), ('globex', 'PUT', '/elsewhere', 'X-honest', 202, 'pod-a');",
         )
         .await;
-    let told = store
+    let reported = store
         .record_facts(&RecordId::new("acme", "x-honest"))
         .await
         .unwrap()
         .unwrap();
-    let told: Vec<String> = told
+    let reported: Vec<String> = reported
         .timeline
         .value()
         .unwrap()
@@ -226,12 +227,12 @@ async fn a_timeline_says_what_was_stored_by_reference_and_what_had_no_key() {
         "sent PUT /checkouts without a key",
     ] {
         assert!(
-            told.iter().any(|line| line == wanted),
-            "{wanted}: {told:#?}"
+            reported.iter().any(|line| line == wanted),
+            "{wanted}: {reported:#?}"
         );
     }
     assert!(
-        !told.iter().any(|line| line.contains("/elsewhere")),
-        "another tenant's: {told:#?}"
+        !reported.iter().any(|line| line.contains("/elsewhere")),
+        "another tenant's: {reported:#?}"
     );
 }

@@ -2,7 +2,7 @@
 
 use sqlx::ConnectOptions as _;
 
-use super::approving::{handed_back, take};
+use super::approving::{requested_retry, take};
 use crate::support::command::Place;
 use crate::support::people::Person;
 use crate::support::store::{Ground, Tables};
@@ -54,10 +54,10 @@ async fn an_older_schema_is_read_and_names_the_upgrade() {
         assert!(read_only.contains(UPGRADE), "{read_only}");
 
         let listed = place.run(&["list", "stuck"]);
-        assert!(listed.said.contains("k-102"), "{listed:?}");
+        assert!(listed.output.contains("k-102"), "{listed:?}");
         let verified = place.run(&["audit", "verify"]);
-        let said = format!("{}{}", verified.said, verified.complained);
-        assert!(said.contains(UPGRADE), "{verified:?}");
+        let output = format!("{}{}", verified.output, verified.complained);
+        assert!(output.contains(UPGRADE), "{verified:?}");
         assert_ne!(
             verified.code, 2,
             "an older schema is not tampering: {verified:?}"
@@ -79,7 +79,7 @@ async fn a_retry_that_version_2_stored_is_taken_after_the_upgrade() {
     let mut asker = Person::new(&mut ground, "kim", &both).await;
     let mut approver = Person::new(&mut ground, "lee", &["unstuck_approver"]).await;
     let mut recoverer = Person::new(&mut ground, "recoverer-1", &["unstuck_recoverer"]).await;
-    let (_, id) = handed_back(&mut ground, &mut asker, &mut approver).await;
+    let (_, id) = requested_retry(&mut ground, &mut asker, &mut approver).await;
     let chain = "SELECT string_agg(hash::text, ' ' ORDER BY id) FROM unstuck.action_log";
     let chain_before = ground.text(chain).await;
 

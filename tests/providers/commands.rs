@@ -8,11 +8,11 @@ use crate::support::command::Place;
 #[test]
 fn every_adapter_is_listed_printed_and_in_the_manual() {
     let place = Place::new();
-    let listed = place.run(&["provider", "list"]).said;
+    let listed = place.run(&["provider", "list"]).output;
     let manual = include_str!("../../docs/providers.md");
     for (name, text) in BUILT_IN {
         assert!(listed.contains(&format!("\n{name} ")), "{name}: {listed}");
-        assert_eq!(place.run(&["provider", "show", name]).said, *text);
+        assert_eq!(place.run(&["provider", "show", name]).output, *text);
         let is_provider = !["generic", "lab"].contains(name);
         assert!(
             !is_provider || manual.contains(&format!("`{name}`")),
@@ -60,7 +60,7 @@ fn mistakes_in_a_providers_section_say_what_to_do() {
 #[tokio::test(flavor = "multi_thread")]
 async fn doctor_lists_every_request_and_warns_of_keys_that_can_refund() {
     let (_shop, gateway, place) = Box::pin(shop()).await;
-    let said = place.run(&["doctor"]).said;
+    let output = place.run(&["doctor"]).output;
     for line in [
         "ok  provider vnpay: can send POST /merchant_webapi/api/transaction (status of {payment})",
         " !  provider vnpay: VNPay has no read-only key",
@@ -68,20 +68,20 @@ async fn doctor_lists_every_request_and_warns_of_keys_that_can_refund() {
         "ok  provider paypal: can send POST /v1/oauth2/token (login)",
         "provider paypal: mode not known; found 1 of 1 recent paid payments",
     ] {
-        assert!(said.contains(line), "{line} in\n{said}");
+        assert!(output.contains(line), "{line} in\n{output}");
     }
     for request in gateway.take_requests() {
         let route = format!("{} {}", request.method, request.path);
         let route = route.replace("CAPTURE1", "{provider_ref}");
         let route = route.replace("ORDER1", "{provider_ref}");
         assert!(
-            said.contains(&format!("can send {route}")),
-            "{route} in\n{said}"
+            output.contains(&format!("can send {route}")),
+            "{route} in\n{output}"
         );
     }
-    let said = place.with("TERMINAL", "").run(&["doctor"]).said;
+    let output = place.with("TERMINAL", "").run(&["doctor"]).output;
     assert!(
-        said.contains("TERMINAL must hold the terminal code"),
-        "{said}"
+        output.contains("TERMINAL must hold the terminal code"),
+        "{output}"
     );
 }

@@ -172,7 +172,7 @@ async fn wrong_credentials_give_the_providers_message_and_no_verdict() {
         assert_eq!(json(&ran)["lookup"]["outcome"], "unreachable", "{ran:?}");
         assert_eq!(ran.code, 3, "{ran:?}");
         assert!(
-            ran.said.contains(message) && !format!("{ran:?}").contains("WRONG"),
+            ran.output.contains(message) && !format!("{ran:?}").contains("WRONG"),
             "{ran:?}"
         );
     }

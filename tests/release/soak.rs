@@ -101,7 +101,7 @@ async fn service_faults(world: &World, mut dice: fastrand::Rng, until: Instant) 
             ..usual
         },
         ResponseMode {
-            charging: Reach::Silent,
+            charging: Reach::NoResponse,
             ..usual
         },
         ResponseMode {
@@ -117,12 +117,12 @@ async fn service_faults(world: &World, mut dice: fastrand::Rng, until: Instant) 
         .cycle()
         .take_while(|_| Instant::now() < until)
     {
-        world.provider().set_mood(mode);
+        world.provider().set_response_mode(mode);
         world.service().lock().await.kill_recoverer();
         sleep(Duration::from_secs(dice.u64(2..6))).await;
         let pod = dice.usize(..2);
         world.service().lock().await.kill_pod(pod);
-        world.provider().set_mood(usual);
+        world.provider().set_response_mode(usual);
         sleep(Duration::from_secs(dice.u64(2..25))).await;
         world.service().lock().await.revive_pod(pod).await.unwrap();
         world.service().lock().await.revive_recoverer();
@@ -303,11 +303,11 @@ async fn under_faults_nothing_grows_nothing_stays_open_and_ok_is_true() {
     let paid =
         "SELECT order_id || ' ' || count(*) FILTER (WHERE status = 'succeeded') FROM payments";
     let orders = ask(&world, &format!("{paid} WHERE {early} GROUP BY order_id")).await;
-    for (order, booked) in orders.iter().map(|row| row.split_once(' ').unwrap()) {
+    for (order, is_recorded) in orders.iter().map(|row| row.split_once(' ').unwrap()) {
         let charged = charged(&world, order);
         assert!(
-            charged <= 1 && charged.to_string() == booked,
-            "{order}: {charged} charged, {booked} booked"
+            charged <= 1 && charged.to_string() == is_recorded,
+            "{order}: {charged} charged, {is_recorded} booked"
         );
     }
     let ends =

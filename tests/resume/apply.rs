@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use super::{Shop, apply_words, assert_results};
+use super::{Shop, apply_arguments, assert_results};
 use crate::support::store::Tables;
 
 const PAYMENTS: &str = "SELECT string_agg(concat_ws(' ', p.id, p.status, p.provider_ref, p.failure_reason, k.response_code), \
@@ -47,7 +47,7 @@ async fn a_planned_failure_never_turns_into_an_adopt() {
     let before = shop.rows().await;
     let ran = shop.apply(&plan);
     assert_results(&ran, 1, &["k-102 skipped"]);
-    assert!(ran.said.contains("no longer leads to"), "{ran:?}");
+    assert!(ran.output.contains("no longer leads to"), "{ran:?}");
     assert_eq!(shop.rows().await, before);
 }
 
@@ -59,7 +59,7 @@ async fn the_last_look_stops_an_adopt_of_a_charge_that_was_just_refunded() {
     let before = shop.rows().await;
     let ran = shop.apply(&plan);
     assert_results(&ran, 1, &["k-106 skipped"]);
-    assert!(ran.said.contains("did not confirm"), "{ran:?}");
+    assert!(ran.output.contains("did not confirm"), "{ran:?}");
     assert_eq!(shop.rows().await, before);
 }
 
@@ -71,7 +71,7 @@ async fn an_expired_plan_is_not_applied() {
     let before = (shop.rows().await, shop.log_rows().await);
     let ran = shop.apply(&plan);
     assert_results(&ran, 1, &["k-106 skipped"]);
-    assert!(ran.said.contains("expired"), "{ran:?}");
+    assert!(ran.output.contains("expired"), "{ran:?}");
     assert_eq!((shop.rows().await, shop.log_rows().await), before);
 }
 
@@ -89,12 +89,16 @@ async fn applying_needs_act_a_reason_a_ticket_and_the_operators_own_unaltered_pl
             "{errors}"
         );
     };
-    let words = apply_words(&plan);
+    let words = apply_arguments(&plan);
     let replacing = |old: &str, new| words.map(|word| if word.contains(old) { new } else { word });
     refused(&replacing("--act", "--ascii"), &[], "needs --act");
     refused(&replacing("is final", "because"), &[], "--reason needs");
     refused(&replacing("INC-1", "none"), &[], "--ticket must match");
-    refused(&apply_words("0123456789abcdef"), &[], "There is no plan");
+    refused(
+        &apply_arguments("0123456789abcdef"),
+        &[],
+        "There is no plan",
+    );
     refused(&words, &[("UNSTUCK_OPERATOR", "eve")], "was made by dana");
 
     let file = format!(".local/state/unstuck/plans/{plan}.json");

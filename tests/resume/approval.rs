@@ -22,7 +22,7 @@ async fn after_first_look_up() -> Shop {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn a_hand_back_is_asked_for_approved_and_applied_once() {
+async fn a_retry_request_is_asked_for_approved_and_applied_once() {
     let mut shop = after_first_look_up().await;
     let approver = shop.colleague("sam", "unstuck_approver", POLICY).await;
     let plan = shop.plan(&["acme", "k-102", "--act"]);
@@ -37,7 +37,7 @@ async fn a_hand_back_is_asked_for_approved_and_applied_once() {
     assert_results(&shop.place.run(&approve), 1, &["k-102 skipped"]);
     let shown = approver.run(&approve[..4]);
     assert_results(&shown, 1, &["k-102 awaiting_approval"]);
-    assert!(shown.said.contains("may CHARGE"), "{shown:?}");
+    assert!(shown.output.contains("may CHARGE"), "{shown:?}");
 
     assert_results(&approver.run(&approve), 0, &["k-102 approved"]);
     assert_results(&shop.apply(&plan), 0, &["k-102 waiting_for_service"]);
@@ -57,7 +57,7 @@ async fn the_approvers_own_look_up_must_lead_to_the_same_step() {
     shop.provider.charge("ch_late", "k-102", 4200);
     let ran = approver.run(&["resume", "--approve", request, "--act", "--json"]);
     assert_results(&ran, 1, &["k-102 skipped"]);
-    assert!(ran.said.contains("leads to a different step"), "{ran:?}");
+    assert!(ran.output.contains("leads to a different step"), "{ran:?}");
     let decisions = "SELECT count(*) FROM unstuck.approval_decision";
     assert_eq!(shop.ground.number(decisions).await, 0);
 }

@@ -36,7 +36,7 @@ async fn the_next_step_follows_a_stored_look_up() {
         by_key(&listed, "rows", "next"),
         ["k-102 lookup", "k-106 adopt"]
     );
-    let text = shop.place.run(&["list", "stuck"]).said;
+    let text = shop.place.run(&["list", "stuck"]).output;
     let line = text.lines().find(|line| line.contains("k-106")).unwrap();
     assert!(
         line.contains("EUR 88.00") && line.ends_with("adopt"),

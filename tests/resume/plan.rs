@@ -20,7 +20,7 @@ async fn planning_writes_only_a_private_file() {
     for path in [directory, file] {
         assert_eq!(path.metadata().unwrap().permissions().mode() & 0o077, 0);
     }
-    let text = shop.place.run(&["resume", "--all"]).said;
+    let text = shop.place.run(&["resume", "--all"]).output;
     assert!(
         text.contains("1  mark as paid           EUR 88.00"),
         "{text}"
@@ -95,7 +95,7 @@ fn a_wrong_command_line_is_a_usage_error() {
         &["resume", "acme"],
         &["resume", "acme", "k-1", "--all"],
         &["resume", "--apply", "0123456789abcdef", "--act"],
-        &super::apply_words("../../etc/passwd"),
+        &super::apply_arguments("../../etc/passwd"),
         &["resume", "--approve", "ap_x"],
         &["list", "everything"],
     ] {

@@ -195,7 +195,7 @@ fn a_look_up_that_says_otherwise_a_changed_record_and_a_forged_plan_have_no_yes(
         shows(&console, says);
         console.keys("A");
         assert!(
-            !picture_has_phrase(&console),
+            !screen_has_phrase(&console),
             "{says}: there is nothing to type"
         );
         // No is always there.
@@ -208,12 +208,12 @@ fn record_facts(console: &mut Console) -> &mut guard::record_facts::RecordFacts 
     console
         .records
         .values_mut()
-        .find(|dossier| !dossier.approvals.is_empty())
+        .find(|record_facts| !record_facts.approvals.is_empty())
         .expect("a request")
 }
 
-fn picture_has_phrase(console: &Console) -> bool {
-    super::picture(console).contains(&yes())
+fn screen_has_phrase(console: &Console) -> bool {
+    super::rendered(console).contains(&yes())
 }
 
 #[test]

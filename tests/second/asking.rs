@@ -60,7 +60,7 @@ fn a_plan_is_asked_for_and_what_came_of_it_is_read_back() {
 }
 
 #[test]
-fn no_key_sends_a_question_but_enter_on_the_page_that_says_what_is_sent() {
+fn no_key_sends_a_request_but_enter_on_the_page_that_says_what_is_sent() {
     only_enter_sends(
         || {
             let mut console = looked_up("dark");
@@ -132,7 +132,7 @@ fn an_answer_of_another_run_changes_nothing() {
 }
 
 #[test]
-fn a_question_whose_outcome_is_not_known_is_read_back_and_never_repeated() {
+fn a_request_whose_outcome_is_not_known_is_read_back_and_never_repeated() {
     let mut console = about_to_ask("dark");
     console.verdict = Some(Outcome::Unknown {
         why: "the connection was lost after sending".into(),
@@ -298,7 +298,7 @@ fn the_glass_is_broken_only_after_the_wait_with_an_incident_and_the_phrase() {
 }
 
 #[test]
-fn a_hand_back_is_asked_for_and_nobody_goes_on_alone() {
+fn a_retry_request_is_asked_for_and_nobody_goes_on_alone() {
     let mut console = Console::showing(incident());
     console.provider = LookupOutcome::NotFound {
         absence: Absence::Consistent,

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use guard::action::Request;
 use guard::log::Outcome;
-use guard::plan::{Armed, Words, draw};
+use guard::plan::{Armed, OperatorInput, draw};
 use guard::plan_line::PlanLine;
 use guard::record_facts::RecordFacts;
 use mapping::Mapping;
@@ -38,14 +38,14 @@ pub fn arm(request: Request, facts: &RecordFacts) -> (Armed, Vec<PlanLine>) {
     let (now, context) = (Now(facts.at), context());
     let plan = draw(request, facts, &context, now).unwrap_or_else(|refused| panic!("{refused}"));
     let lines = plan.promises().to_vec();
-    let words = Words {
+    let input = OperatorInput {
         reason: "the bank says it is paid".to_owned(),
         ticket: "INC-2291".to_owned(),
         phrase: plan.phrase().shown().to_owned(),
-        ..Words::default()
+        ..OperatorInput::default()
     };
     (
-        plan.arm(facts, &words, &context, now)
+        plan.arm(facts, &input, &context, now)
             .unwrap_or_else(|refused| panic!("{refused}")),
         lines,
     )

@@ -55,7 +55,7 @@ impl Place {
 #[derive(Debug)]
 pub struct Ran {
     pub code: i32,
-    pub said: String,
+    pub output: String,
     pub complained: String,
 }
 
@@ -63,7 +63,7 @@ impl From<Output> for Ran {
     fn from(output: Output) -> Self {
         Ran {
             code: output.status.code().expect("ended by itself"),
-            said: String::from_utf8(output.stdout).unwrap(),
+            output: String::from_utf8(output.stdout).unwrap(),
             complained: String::from_utf8(output.stderr).unwrap(),
         }
     }

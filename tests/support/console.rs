@@ -27,11 +27,11 @@ use payments::record::{Lease, Record, RecordStatus, RecoveryPoint};
 use payments::time::{Now, Seconds};
 
 use super::desk::Desk;
-use super::filmed::Filmed;
+use super::recorded::RecordedConsole;
 use super::scenario::{
     ago, charge, facts, hostile, incident, log, look, noon, record_facts, setup, stuck_records,
 };
-use super::second::{aged, consented, handed_back};
+use super::second::{aged, consented, requested_retry};
 /// A model with a world behind it that answers its effects.
 pub struct Console {
     /// The model.
@@ -57,7 +57,7 @@ pub struct Console {
     /// How many look-ups were started. That of a group counts once.
     pub lookups: usize,
     /// What a film of it shows, when it is filmed.
-    pub filmed: Option<Filmed>,
+    pub recorded: Option<RecordedConsole>,
     generation: u64,
     wished: Vec<Effect>,
     world: Option<Snapshot>,
@@ -133,7 +133,7 @@ impl Console {
             copied: vec![],
             acts: 0,
             lookups: 0,
-            filmed: None,
+            recorded: None,
             generation: 0,
             wished: vec![],
             world: None,
@@ -154,15 +154,15 @@ impl Console {
         }
         self.wished.extend(effects);
         self.take(Msg::Drawn);
-        if let Some(filmed) = &mut self.filmed {
-            filmed.frame(&self.model, self.now);
+        if let Some(recorded) = &mut self.recorded {
+            recorded.frame(&self.model, self.now);
         }
     }
 
     /// As the shell does: a film gets a message before the model takes it.
     fn take(&mut self, msg: Msg) -> Vec<Effect> {
-        if let Some(filmed) = &mut self.filmed {
-            filmed.hear(&self.model, &msg, self.now);
+        if let Some(recorded) = &mut self.recorded {
+            recorded.observe(&self.model, &msg, self.now);
         }
         update(&mut self.model, msg, self.now)
     }
@@ -244,10 +244,10 @@ impl Console {
         let asked = self
             .records
             .iter()
-            .filter(|(_, dossier)| !dossier.approvals.is_empty());
+            .filter(|(_, record_facts)| !record_facts.approvals.is_empty());
         let mut all: Vec<ApprovalRequest> = asked
             .filter_map(|(id, _)| self.read(id))
-            .flat_map(|dossier| dossier.approvals)
+            .flat_map(|record_facts| record_facts.approvals)
             .collect();
         all.sort_by_key(|request| std::cmp::Reverse(request.number));
         all
@@ -284,10 +284,10 @@ impl Console {
     }
 
     fn read(&self, id: &RecordId) -> Option<RecordFacts> {
-        let mut dossier = self.records.get(id).cloned()?;
-        dossier.at = self.now.0;
-        aged(&mut dossier, self.now.0);
-        Some(dossier)
+        let mut record_facts = self.records.get(id).cloned()?;
+        record_facts.at = self.now.0;
+        aged(&mut record_facts, self.now.0);
+        Some(record_facts)
     }
 
     /// Answers what was asked to be read, and leaves the rest unanswered.
@@ -359,8 +359,8 @@ impl Console {
             Effect::ApprovalAction(run, consent) => {
                 let (id, login) = (consent.id(), self.model.world.setup.context.role.clone());
                 if self.verdict.is_none() {
-                    let dossier = self.records.get_mut(&id).expect("a record");
-                    consented(dossier, consent.order(), &login, self.now.0);
+                    let record_facts = self.records.get_mut(&id).expect("a record");
+                    consented(record_facts, consent.order(), &login, self.now.0);
                 }
                 let outcome = self.verdict.clone().unwrap_or(Outcome::Done {
                     log: Some(LogId(9921)),
@@ -394,8 +394,8 @@ impl Console {
             }
             Effect::Find(text) => self.send(Msg::Found(text, Ok(vec![]))),
             Effect::Ticket(wish) => {
-                let heard = self.desk.answer(wish);
-                self.send(Msg::Ticket(heard));
+                let received = self.desk.answer(wish);
+                self.send(Msg::Ticket(received));
             }
             Effect::Export(files) => {
                 self.desk.exported.extend(files);
@@ -489,13 +489,15 @@ impl Console {
     }
 
     fn change(&mut self, id: &RecordId, action: &str, charge: Option<ProviderRef>) {
-        let dossier = self.records.get_mut(id).expect("a record");
+        let record_facts = self.records.get_mut(id).expect("a record");
         if action == "hand_back" {
             // It takes no lease and changes nothing of the record.
-            dossier.resumes.insert(0, handed_back(dossier, self.now.0));
+            record_facts
+                .resumes
+                .insert(0, requested_retry(record_facts, self.now.0));
             return;
         }
-        let record = &mut dossier.detail.record;
+        let record = &mut record_facts.detail.record;
         record.version = Version::new("f".repeat(64));
         record.changed_at = self.now.0;
         record.attempt = Some(Attempt(4));
@@ -505,7 +507,7 @@ impl Console {
                 record.payment_status = Some(PaymentStatus::Succeeded);
                 record.recovery_point = Some(RecoveryPoint::Done);
                 record.provider_ref = charge;
-                dossier.detail.response_code = Some(201);
+                record_facts.detail.response_code = Some(201);
             }
             "hold" => {
                 record.lease = Lease {
@@ -524,13 +526,13 @@ impl Console {
 
     /// The words on a wide terminal.
     pub fn words(&self) -> String {
-        super::picture::words(&super::picture::draw(&self.model, 130, 36, self.now))
+        super::rendered::words(&super::rendered::draw(&self.model, 130, 36, self.now))
     }
 
     #[track_caller]
     pub fn shows(&mut self, text: &str) -> &mut Self {
         assert!(
-            super::picture::has_text(&self.words(), text),
+            super::rendered::has_text(&self.words(), text),
             "not on screen: {text}\n{}",
             self.words()
         );
@@ -540,7 +542,7 @@ impl Console {
     #[track_caller]
     pub fn shows_not(&mut self, text: &str) -> &mut Self {
         assert!(
-            !super::picture::has_text(&self.words(), text),
+            !super::rendered::has_text(&self.words(), text),
             "on screen: {text}\n{}",
             self.words()
         );

@@ -47,10 +47,10 @@ impl Desk {
 
     pub fn answer(&mut self, wish: TicketWish) -> TicketMsg {
         match wish {
-            TicketWish::Find(question, clue) => {
+            TicketWish::Find(search_number, clue) => {
                 let (text, paid) = match clue {
                     SearchTerm::Id(text) | SearchTerm::Hint(text) => (text, false),
-                    SearchTerm::Respelled(_) => return TicketMsg::Found(question, Ok(vec![])),
+                    SearchTerm::Respelled(_) => return TicketMsg::Found(search_number, Ok(vec![])),
                     SearchTerm::Paid(paid) => (format!("{:?}", paid.amounts), true),
                 };
                 let found = match self.exactly {
@@ -59,7 +59,7 @@ impl Desk {
                     Some(_) | None => self.found.clone(),
                 };
                 self.asked.push(text);
-                TicketMsg::Found(question, Ok(found))
+                TicketMsg::Found(search_number, Ok(found))
             }
             TicketWish::Case(id) => {
                 let case = self.cases.get(&id).cloned().map(Box::new);

@@ -15,14 +15,14 @@ use super::view::View;
 
 /// What the program said to the terminal besides text.
 #[derive(Debug, Default, Clone, PartialEq, Eq)]
-pub struct Said {
+pub struct TerminalOutput {
     pub bells: usize,
     /// What it put on the clipboard (OSC 52), oldest first.
     pub copied: Vec<String>,
     /// How often it asked for a colour of the terminal (OSC 4, 10, 11).
-    pub colour_questions: usize,
+    pub colour_queries: usize,
     /// Other questions the terminal answered: device attributes, cursor position, modes.
-    pub questions: usize,
+    pub queries: usize,
 }
 
 /// The way to the program's standard input.
@@ -31,7 +31,7 @@ pub type Keyboard = Arc<Mutex<Box<dyn Write + Send>>>;
 pub struct Shared {
     pub face: Mutex<Face>,
     pub changed: Condvar,
-    pub said: Arc<Mutex<Said>>,
+    pub output: Arc<Mutex<TerminalOutput>>,
 }
 
 /// The terminal as it looks right now, and all that was written to it.
@@ -46,10 +46,10 @@ pub struct Face {
 
 impl Shared {
     pub fn new(cols: u16, rows: u16, keyboard: &Keyboard) -> Self {
-        let said = Arc::new(Mutex::new(Said::default()));
+        let output = Arc::new(Mutex::new(TerminalOutput::default()));
         let answers = Answers {
             keyboard: Arc::clone(keyboard),
-            said: Arc::clone(&said),
+            output: Arc::clone(&output),
         };
         let face = Face {
             term: Term::new(Config::default(), &Size { cols, rows }, answers),
@@ -61,7 +61,7 @@ impl Shared {
         Shared {
             face: Mutex::new(face),
             changed: Condvar::new(),
-            said,
+            output,
         }
     }
 }
@@ -70,21 +70,21 @@ impl Shared {
 #[derive(Clone)]
 pub struct Answers {
     keyboard: Keyboard,
-    said: Arc<Mutex<Said>>,
+    output: Arc<Mutex<TerminalOutput>>,
 }
 
 impl EventListener for Answers {
     fn send_event(&self, event: Event) {
-        let mut said = locked(&self.said);
+        let mut output = locked(&self.output);
         match event {
             Event::PtyWrite(answer) => {
-                said.questions += 1;
+                output.queries += 1;
                 // The program may have ended since it asked.
                 let _ = locked(&self.keyboard).write_all(answer.as_bytes());
             }
-            Event::Bell => said.bells += 1,
-            Event::ClipboardStore(_, text) => said.copied.push(text),
-            Event::ColorRequest(..) => said.colour_questions += 1,
+            Event::Bell => output.bells += 1,
+            Event::ClipboardStore(_, text) => output.copied.push(text),
+            Event::ColorRequest(..) => output.colour_queries += 1,
             Event::MouseCursorDirty
             | Event::Title(_)
             | Event::ResetTitle

@@ -5,20 +5,20 @@ use sqlx::{AssertSqlSafe, PgConnection, Row};
 
 /// What a function answered.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Said {
+pub struct FunctionResult {
     pub outcome: String,
     pub why: String,
     pub log: Option<i64>,
 }
 
-impl Said {
+impl FunctionResult {
     pub fn is(&self, outcome: &str, why: &str) -> bool {
         self.outcome == outcome && self.why.contains(why)
     }
 }
 
 /// Calls one function with one order.
-pub async fn call(line: &mut PgConnection, function: &str, order: &Value) -> Said {
+pub async fn call(line: &mut PgConnection, function: &str, order: &Value) -> FunctionResult {
     let query = format!("SELECT outcome, why, log_id FROM unstuck.{function}($1)");
     let row = sqlx::query(AssertSqlSafe(query))
         .bind(order)
@@ -26,7 +26,7 @@ pub async fn call(line: &mut PgConnection, function: &str, order: &Value) -> Sai
         .await;
     let row = row.unwrap_or_else(|error| panic!("{function} {order}: {error}"));
     let why: Option<String> = row.get("why");
-    Said {
+    FunctionResult {
         outcome: row.get("outcome"),
         why: why.unwrap_or_default(),
         log: row.get("log_id"),
@@ -54,7 +54,7 @@ pub fn over(mut order: Value, more: &Value) -> Value {
 /// An intent, and the order that may follow it.
 pub async fn intent(line: &mut PgConnection, action: &str, more: &Value) -> Value {
     let order = over(order(more), &json!({ "action": action }));
-    let said = call(line, "do_intent", &order).await;
-    assert_eq!(said.outcome, "done", "{order}: {said:?}");
-    over(order, &json!({ "intent": said.log }))
+    let output = call(line, "do_intent", &order).await;
+    assert_eq!(output.outcome, "done", "{order}: {output:?}");
+    over(order, &json!({ "intent": output.log }))
 }

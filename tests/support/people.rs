@@ -14,13 +14,13 @@ pub struct Person {
 
 /// What a function answered; `denied` when the server did not even let it be called.
 #[derive(Debug)]
-pub struct Said {
+pub struct FunctionResult {
     pub outcome: String,
     pub why: String,
     pub back: Value,
 }
 
-impl Said {
+impl FunctionResult {
     /// The outcome word, with the reason in the failure message.
     #[track_caller]
     pub fn is(&self, outcome: &str, part: &str) {
@@ -56,19 +56,19 @@ impl Person {
     }
 
     /// Calls one function with an order.
-    pub async fn call(&mut self, function: &str, order: &Value) -> Said {
+    pub async fn call(&mut self, function: &str, order: &Value) -> FunctionResult {
         let sql = format!("SELECT outcome, why, log_id, read_back FROM unstuck.{function}($1)");
         match sqlx::query(AssertSqlSafe(sql))
             .bind(order.clone())
             .fetch_one(&mut self.line)
             .await
         {
-            Ok(row) => Said {
+            Ok(row) => FunctionResult {
                 outcome: row.get(0),
                 why: row.get::<Option<String>, _>(1).unwrap_or_default(),
                 back: row.get::<Option<Value>, _>(3).unwrap_or(Value::Null),
             },
-            Err(error) => Said {
+            Err(error) => FunctionResult {
                 outcome: "denied".to_owned(),
                 why: error.to_string(),
                 back: Value::Null,
@@ -77,7 +77,7 @@ impl Person {
     }
 
     /// An intent of this person for `action`, put into the order; the order alone when the intent is refused.
-    pub async fn intend(&mut self, action: &str, order: &Value) -> Result<Value, Said> {
+    pub async fn intend(&mut self, action: &str, order: &Value) -> Result<Value, FunctionResult> {
         let mut order = order.clone();
         order["action"] = json!(action);
         order["operator"] = json!(self.name);
@@ -86,14 +86,14 @@ impl Person {
             .bind(order.clone())
             .fetch_one(&mut self.line)
             .await
-            .map_err(|error| Said {
+            .map_err(|error| FunctionResult {
                 outcome: "denied".to_owned(),
                 why: error.to_string(),
                 back: Value::Null,
             })?;
         let outcome: String = row.get(0);
         if outcome != "done" {
-            return Err(Said {
+            return Err(FunctionResult {
                 outcome,
                 why: row.get::<Option<String>, _>(1).unwrap_or_default(),
                 back: Value::Null,
@@ -104,10 +104,10 @@ impl Person {
     }
 
     /// Intent, then call, as this person.
-    pub async fn go(&mut self, action: &str, function: &str, order: &Value) -> Said {
+    pub async fn go(&mut self, action: &str, function: &str, order: &Value) -> FunctionResult {
         match self.intend(action, order).await {
             Ok(order) => self.call(function, &order).await,
-            Err(said) => said,
+            Err(output) => output,
         }
     }
 
@@ -138,8 +138,8 @@ impl Person {
         let order = json!({"environment": "demo", "scope": SCOPE, "key": KEY, "reason": "look", "evidence": {
             "provider": "lab", "started_at": "now", "outcome": outcome, "definitive": true, "why": unanswered,
             "observed": observed, "steps": steps}});
-        let said = self.go("lookup", "do_evidence", &order).await.done();
-        said["evidence_id"].as_i64().expect("a number")
+        let output = self.go("lookup", "do_evidence", &order).await.done();
+        output["evidence_id"].as_i64().expect("a number")
     }
 }
 

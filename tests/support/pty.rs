@@ -15,7 +15,7 @@ use nix::unistd::Pid;
 use portable_pty::{Child, MasterPty, SlavePty, native_pty_system};
 use regex::RegexBuilder;
 
-use super::face::{Keyboard, Said, Shared, Size, framed, locked, pty_size, show};
+use super::face::{Keyboard, Shared, Size, TerminalOutput, framed, locked, pty_size, show};
 use super::keys::Key;
 use super::launch::Launch;
 use super::view::View;
@@ -173,7 +173,7 @@ impl Pty {
     }
 
     /// The same in pieces, each with the moment it came.
-    pub fn film(&self) -> Vec<(Instant, Vec<u8>)> {
+    pub fn recording(&self) -> Vec<(Instant, Vec<u8>)> {
         let face = locked(&self.shared.face);
         let mut from = 0;
         let piece = |&(at, to): &(Instant, usize)| {
@@ -184,8 +184,8 @@ impl Pty {
         face.pieces.iter().map(piece).collect()
     }
 
-    pub fn said(&self) -> Said {
-        locked(&self.shared.said).clone()
+    pub fn output(&self) -> TerminalOutput {
+        locked(&self.shared.output).clone()
     }
 
     /// The line discipline right now: raw while the console runs, cooked before and after.

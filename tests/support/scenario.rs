@@ -436,7 +436,7 @@ fn build_incident() -> Snapshot {
                 pulse(Signal::Pending, 3, 17_490, 517),
                 pulse(Signal::Outbox, 0, 0, 0),
                 pulse(Signal::Webhooks, 0, 0, 0),
-                pulse(Signal::HandedOver, 1, 0, 700),
+                pulse(Signal::Escalated, 1, 0, 700),
                 pulse(Signal::Xmin, 1, 0, 3),
             ],
             at,
@@ -524,7 +524,7 @@ fn build_incident() -> Snapshot {
         approvals: Answer::known(vec![], at),
         resumes: Answer::known(vec![], at),
         reconciliation: Answer::known(breaks(), at),
-        handed_over: Answer::known(
+        escalated: Answer::known(
             vec![Escalation {
                 id: RecordId::new("shop-eu", "ord-88101-CC0007"),
                 owner: Some(Operator::new("lee")),
@@ -552,7 +552,7 @@ pub fn calm() -> Snapshot {
     snapshot.at_risk = Some(AtRisk::default());
     snapshot.stuck = Answer::known(vec![], at).into();
     snapshot.unknown = Answer::known(vec![], at).into();
-    snapshot.handed_over = Answer::known(vec![], at);
+    snapshot.escalated = Answer::known(vec![], at);
     snapshot.reconciliation = Answer::known(matching(), at);
     snapshot.offenders = Answer::known(vec![], at);
     snapshot.providers = Answer::known(
@@ -590,7 +590,7 @@ pub fn nothing_known() -> Snapshot {
     snapshot.offenders = Answer::not_known("this schema keeps no requests");
     snapshot.changes = Answer::not_known("this schema keeps no deploys");
     snapshot.log = Answer::not_known("there is no schema unstuck");
-    snapshot.handed_over = Answer::not_known("there is no schema unstuck");
+    snapshot.escalated = Answer::not_known("there is no schema unstuck");
     snapshot.approvals = Answer::not_known("there is no schema unstuck");
     snapshot.resumes = Answer::not_known("there is no schema unstuck");
     snapshot.reconciliation = Answer::not_known("there is no schema unstuck");

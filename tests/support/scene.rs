@@ -18,7 +18,7 @@ use engine::clock;
 use guard::action::Request;
 use guard::approval::ApprovalAction;
 use guard::log::Outcome;
-use guard::plan::{Armed, Plan, Refused, Words, draw};
+use guard::plan::{Armed, OperatorInput, Plan, Refused, draw};
 use guard::record_facts::RecordFacts;
 use payments::ids::{Operator, ProviderName, RecordId};
 use payments::policy::Context;
@@ -49,7 +49,7 @@ pub struct Stuck {
 
 /// What a client was told; `fresh`: by whom did the work now.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub struct Told {
+pub struct ClientResponse {
     pub code: u16,
     pub fresh: bool,
 }
@@ -174,15 +174,22 @@ impl Scene {
 
     /// A client's attempt, first or again: the HTTP status; `None` when nobody answered.
     pub async fn pay(&self, pod: usize, stuck: &Stuck) -> Option<u16> {
-        self.told(pod, stuck).await.map(|told| told.code)
+        self.reported(pod, stuck)
+            .await
+            .map(|reported| reported.code)
     }
 
     /// The same, with whether the work was done now or earlier.
-    pub async fn told(&self, pod: usize, stuck: &Stuck) -> Option<Told> {
-        self.told_in("EUR", pod, stuck).await
+    pub async fn reported(&self, pod: usize, stuck: &Stuck) -> Option<ClientResponse> {
+        self.response_in("EUR", pod, stuck).await
     }
 
-    async fn told_in(&self, currency: &str, pod: usize, stuck: &Stuck) -> Option<Told> {
+    async fn response_in(
+        &self,
+        currency: &str,
+        pod: usize,
+        stuck: &Stuck,
+    ) -> Option<ClientResponse> {
         let url = self.service.pod(pod).expect("a pod").url();
         let request = self
             .client
@@ -193,7 +200,7 @@ impl Scene {
                 &json!({"order_id": stuck.order, "amount": stuck.amount, "currency": currency, "customer_id": "cus_1"}),
             );
         let answer = request.send().await.ok()?;
-        Some(Told {
+        Some(ClientResponse {
             code: answer.status().as_u16(),
             fresh: !answer.headers().contains_key("idempotent-replayed"),
         })
@@ -227,18 +234,18 @@ impl Scene {
             order: order.to_owned(),
             amount,
         };
-        self.desk().destine(
+        self.desk().script_charge(
             order,
             ChargeScript {
                 answer: Answer::Lost,
                 ..ChargeScript::default()
             },
         );
-        let told = self
-            .told_in(currency, 0, &stuck)
+        let reported = self
+            .response_in(currency, 0, &stuck)
             .await
-            .map(|told| told.code);
-        assert_eq!(told, Some(503), "the answer was to be lost");
+            .map(|reported| reported.code);
+        assert_eq!(reported, Some(503), "the answer was to be lost");
         assert!(
             self.desk().wait_for_charge(order, PATIENCE).await,
             "{stuck:?} was charged"
@@ -310,7 +317,7 @@ impl Scene {
         // A few at a time: a pod that is slower than its own lease sends nothing, and there is nothing to lose.
         for some in cast.chunks(6) {
             let sent = some.iter().map(|(stuck, fate)| {
-                self.desk().destine(&stuck.order, fate.clone());
+                self.desk().script_charge(&stuck.order, fate.clone());
                 self.lose(stuck)
             });
             futures_util::future::join_all(sent).await;
@@ -446,7 +453,7 @@ impl Scene {
     }
 
     /// Looks at everything the consoles did, and takes the scene away. Gives what the triggers saw.
-    pub async fn close(mut self) -> witness::Seen {
+    pub async fn close(mut self) -> witness::ObservedChanges {
         self.closed = Closed::Done;
         let mut admin = self.admin().await;
         for application in [store::options::APPLICATION, RAW] {
@@ -689,12 +696,12 @@ pub async fn pause(seconds: u64) {
 }
 
 /// What a person types who types everything right.
-fn words(plan: &Plan) -> Words {
-    Words {
+fn words(plan: &Plan) -> OperatorInput {
+    OperatorInput {
         reason: "the worker died after the provider charged".to_owned(),
         ticket: "INC-2291".to_owned(),
         phrase: plan.phrase().shown().to_owned(),
-        ..Words::default()
+        ..OperatorInput::default()
     }
 }
 

@@ -69,11 +69,11 @@ impl Seat {
             .args(args)
             .current_dir(self.folder.path())
             .env_clear();
-        let said = check
+        let output = check
             .env("UNSTUCK_DATABASE_URL", &self.address)
             .output()
             .expect("an answer");
-        String::from_utf8_lossy(&said.stdout).into_owned()
+        String::from_utf8_lossy(&output.stdout).into_owned()
     }
 
     /// Where its configuration is.

@@ -108,7 +108,7 @@ pub fn hostile_request(look: &str) -> Console {
     for request in console
         .records
         .values_mut()
-        .flat_map(|dossier| &mut dossier.approvals)
+        .flat_map(|record_facts| &mut record_facts.approvals)
     {
         request.operator = Operator::new(format!("kim{evil}"));
         request.session_user = format!("ops{evil}");
@@ -142,8 +142,8 @@ pub fn looked_up_too(look: &str) -> Console {
 pub fn came_to(look: &str, state: ApprovalState) -> Console {
     let mut console = asked(look);
     let at = console.now.0;
-    for dossier in console.records.values_mut() {
-        for request in &mut dossier.approvals {
+    for record_facts in console.records.values_mut() {
+        for request in &mut record_facts.approvals {
             request.state = state;
             request.decided_by = Some(Operator::new("lee"));
             request.decided_at = Some(at);
@@ -182,19 +182,20 @@ pub const REASON: &str = "look-up shows it captured once";
 pub const PHRASE: &str = "prod shop-eu 7Q4K91 EUR 128.40";
 
 /// Takes a consent that is done into the record it is about.
-pub fn consented(dossier: &mut RecordFacts, order: &Command, login: &str, at: Instant) {
+pub fn consented(record_facts: &mut RecordFacts, order: &Command, login: &str, at: Instant) {
     match (order.action, order.request) {
         ("ask", _) => {
-            let number = dossier
+            let number = record_facts
                 .approvals
                 .first()
                 .map_or(12, |newest| newest.number.0 + 1);
-            dossier
-                .approvals
-                .insert(0, request_of(dossier, order, login, ApprovalId(number), at));
+            record_facts.approvals.insert(
+                0,
+                request_of(record_facts, order, login, ApprovalId(number), at),
+            );
         }
         ("withdraw", None) => {
-            for resume in dossier
+            for resume in record_facts
                 .resumes
                 .iter_mut()
                 .filter(|resume| Some(resume.number) == order.resume)
@@ -204,7 +205,7 @@ pub fn consented(dossier: &mut RecordFacts, order: &Command, login: &str, at: In
             }
         }
         (word, request) => {
-            for one in dossier
+            for one in record_facts
                 .approvals
                 .iter_mut()
                 .filter(|one| Some(one.number) == request)
@@ -225,8 +226,8 @@ pub fn consented(dossier: &mut RecordFacts, order: &Command, login: &str, at: In
 }
 
 /// What time alone does to requests.
-pub fn aged(dossier: &mut RecordFacts, at: Instant) {
-    for one in &mut dossier.approvals {
+pub fn aged(record_facts: &mut RecordFacts, at: Instant) {
+    for one in &mut record_facts.approvals {
         if one.state == ApprovalState::Waiting && at > one.expires_at {
             one.state = ApprovalState::Expired;
         }
@@ -237,14 +238,17 @@ pub fn aged(dossier: &mut RecordFacts, at: Instant) {
 }
 
 /// What was approved is handed back to the service's recoverer.
-pub fn handed_back(dossier: &RecordFacts, at: Instant) -> ResumeRequest {
-    let record = &dossier.detail.record;
-    let asked = dossier.approvals.first().expect("a request for approval");
+pub fn requested_retry(record_facts: &RecordFacts, at: Instant) -> ResumeRequest {
+    let record = &record_facts.detail.record;
+    let asked = record_facts
+        .approvals
+        .first()
+        .expect("a request for approval");
     ResumeRequest {
-        action: guard::approval::DecisionKind::HandBack,
+        action: guard::approval::DecisionKind::LetRetry,
         provider_ref: None,
         number: ResumeId(
-            dossier
+            record_facts
                 .resumes
                 .first()
                 .map_or(7, |newest| newest.number.0 + 1),
@@ -269,13 +273,13 @@ pub fn handed_back(dossier: &RecordFacts, at: Instant) -> ResumeRequest {
 }
 
 fn request_of(
-    dossier: &RecordFacts,
+    record_facts: &RecordFacts,
     order: &Command,
     login: &str,
     number: ApprovalId,
     at: Instant,
 ) -> ApprovalRequest {
-    let record = &dossier.detail.record;
+    let record = &record_facts.detail.record;
     let action = order.for_action.unwrap_or_default();
     ApprovalRequest {
         number,

@@ -82,11 +82,11 @@ pub fn rust_files(root: &Path) -> Vec<Source> {
         .filter(|path| path.contains("src/"))
         .map(|path| Source::new(&path, &read(root, &path)))
         .collect();
-    told_apart(sources)
+    mark_test_files(sources)
 }
 
 /// Marks the files that their parents (or the parents of those) declare under `#[cfg(test)]`.
-pub fn told_apart(sources: Vec<Source>) -> Vec<Source> {
+pub fn mark_test_files(sources: Vec<Source>) -> Vec<Source> {
     let declared = Regex::new(
         r"#\[cfg\((?:test|any\(test[^\]]*)\)\]\s*(?:pub(?:\(\w+\))?\s+)?mod\s+(\w+)\s*;",
     )
@@ -318,7 +318,7 @@ fn tests_inside_a_file_are_left_out() {
 
 #[test]
 fn a_module_declared_for_tests_is_tests_with_all_below_it() {
-    let read = told_apart(vec![
+    let read = mark_test_files(vec![
         Source::new(
             "crates/store/src/gate.rs",
             "mod walk;\n#[cfg(test)]\nmod evasions;",

@@ -91,5 +91,5 @@ pub enum Setting {
     WaitTimeout(Duration),
     WaitPattern(Regex),
     /// How the picture looks: fonts, colours, sizes.
-    Picture,
+    Image,
 }

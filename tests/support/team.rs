@@ -86,10 +86,10 @@ impl Team {
             .current_dir(self.folder.path())
             .env_clear()
             .envs(self.variables.clone());
-        let said = command.output().unwrap();
+        let output = command.output().unwrap();
         (
-            said.status.code().unwrap(),
-            String::from_utf8_lossy(&[said.stdout, said.stderr].concat()).into_owned(),
+            output.status.code().unwrap(),
+            String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned(),
         )
     }
 }

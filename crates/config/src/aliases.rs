@@ -27,7 +27,7 @@ pub const SETTLE: Alias = Alias {
     alias: "visibility_delay",
 };
 
-pub const HANDED_OVER: Alias = Alias {
+pub const ESCALATED: Alias = Alias {
     key: "handed_over",
     alias: "escalated",
 };

@@ -230,7 +230,7 @@ fn whole(
     });
     let responses = responses::read(file, &mut top);
     let poll = top.parsed("poll", |text| {
-        let length = declared::length(text)?;
+        let length = declared::parse_duration(text)?;
         if (1..=3_600).contains(&length.0) {
             Ok(length)
         } else {
@@ -302,7 +302,7 @@ fn whole(
 
 /// Reads `[normal]`, which has an alarm threshold for each signal.
 fn normals(mut section: Section<'_>) -> Normals {
-    const ALIASES: [Alias; 2] = [aliases::HANDED_OVER, aliases::ANSWERS];
+    const ALIASES: [Alias; 2] = [aliases::ESCALATED, aliases::ANSWERS];
     let mut normals = Normals::new();
     let mut words = Signal::ALL.map(Signal::as_str).to_vec();
     words.extend(["409", "422", "503", "answers"]);

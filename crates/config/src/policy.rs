@@ -21,7 +21,7 @@ pub fn read(mut section: Section<'_>) -> Policy {
     let skew_key = section.name_in_use(aliases::SKEW);
     let reason_min_key = section.name_in_use(aliases::REASON_MIN);
     let mut length = |key: &'static str, default: Seconds, allowed: Range<u64>, why: &str| {
-        let Some(found) = section.length(key) else {
+        let Some(found) = section.duration(key) else {
             return default;
         };
         if !allowed.contains(&found.get_ref().0) {
@@ -89,7 +89,7 @@ pub fn read(mut section: Section<'_>) -> Policy {
             .unwrap_or_default(),
     };
     let last_send_after = section
-        .length("last_send_after")
+        .duration("last_send_after")
         .map(toml::Spanned::into_inner);
     if not_found_gap > not_found_gap_max {
         let what = "`policy.not_found_gap` must not be longer than `policy.not_found_gap_max`, or two \
@@ -188,7 +188,7 @@ fn approval(mut section: Section<'_>) -> ApprovalLimits {
 
 /// Reads `[policy.rules]`, the facts about the service that the rules depend on.
 fn rules(mut section: Section<'_>) -> RulePolicy {
-    let mut length = |key: &'static str| section.length(key).map(|found| found.get_ref().0);
+    let mut length = |key: &'static str| section.duration(key).map(|found| found.get_ref().0);
     let rules = RulePolicy {
         retention_s: length("retention"),
         retry_window_s: length("retry_window"),

@@ -50,9 +50,9 @@ fn one(
     });
     let variable = section.parsed("secret_env", secrets::variable);
     let user_variable = section.parsed("user_env", secrets::variable);
-    let key_retention = section.length("key_retention");
+    let key_retention = section.duration("key_retention");
     let settle_key = section.name_in_use(aliases::SETTLE);
-    let settle = section.length(settle_key);
+    let settle = section.duration(settle_key);
     let mut adapter = match (built_in, file) {
         (Some(_), Some(file)) => {
             section.wrong(&file.span(), "give either `adapter` or `file`, not both");

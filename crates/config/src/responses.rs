@@ -17,7 +17,7 @@ use engine::responses::{DEFAULT_TIMEOUT, ResponsesConfig, Source};
 pub fn read(config: &Path, parent: &mut Section<'_>) -> Option<ResponsesConfig> {
     let mut section = parent.section("responses")?;
     let source = read_source(config, &mut section);
-    let timeout = section.parsed("timeout", |text| match declared::length(text)? {
+    let timeout = section.parsed("timeout", |text| match declared::parse_duration(text)? {
         timeout @ Seconds(3..=300) => Ok(timeout),
         Seconds(_) => Err("must be between \"3s\" and \"5m\"".to_owned()),
     });
@@ -124,7 +124,7 @@ fn read_log_options(section: &mut Section<'_>) -> LogOptions {
             .ok_or_else(|| "must list HTTP methods, such as [\"POST\", \"PUT\"]".to_owned())
     });
     let paths = section.parsed_texts("paths", parse_path);
-    let max_silence = section.length("max_silence");
+    let max_silence = section.duration("max_silence");
     LogOptions {
         parser: Parser {
             format: format.map(Placed::into_inner).unwrap_or_default(),

@@ -15,7 +15,7 @@ pub fn read(top: &mut Section<'_>) -> Team {
         OwnKey::parse(name, key, &keys).map(|key| keys.push(key))
     });
     Team {
-        runbooks: table(top, "runbooks", &[aliases::HANDED_OVER], runbook),
+        runbooks: table(top, "runbooks", &[aliases::ESCALATED], runbook),
         links: table(top, "links", &[], |_, address| Link::parse(address)),
         filters: table(top, "filters", &[], |name, filter| {
             let is_plain = !name.contains(char::is_whitespace)
@@ -63,7 +63,7 @@ fn table<T>(
 fn runbook(name: &str, text: &str) -> Result<String, String> {
     let alarms = [
         &Signal::ALL.map(Signal::as_str)[..],
-        &["409", "422", "recoverer", aliases::HANDED_OVER.alias],
+        &["409", "422", "recoverer", aliases::ESCALATED.alias],
     ]
     .concat();
     let is_rule = name

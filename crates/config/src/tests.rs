@@ -97,7 +97,7 @@ fn an_empty_file_is_all_defaults() {
 
 #[test]
 fn all_mistakes_are_reported_at_once_with_file_and_line() {
-    let said = mistakes(
+    let message = mistakes(
         r#"environment = "nowhere"
 poll = "500ms"
 theme = "pink"
@@ -142,7 +142,7 @@ base_url = "http://example.com"
         "/c/unstuck.toml:22: `providers.adyen.base_url`",
         "17 mistakes in the configuration; nothing was started.",
     ] {
-        assert!(said.contains(part), "{part}\nin\n{said}");
+        assert!(message.contains(part), "{part}\nin\n{message}");
     }
 }
 
@@ -172,25 +172,28 @@ fn a_key_together_with_its_alias_is_one_mistake_that_names_both() {
         ("normal", "handed_over", "escalated", "1"),
         ("runbooks", "handed_over", "escalated", "'x'"),
     ] {
-        let said = mistakes(&format!("[{table}]\n{key} = {value}\n{alias} = {value}\n"));
+        let message = mistakes(&format!("[{table}]\n{key} = {value}\n{alias} = {value}\n"));
         let both = format!(":3: `{table}.{key}` and `{table}.{alias}`");
-        assert!(said.contains(&both) && said.contains("1 mistake"), "{said}");
+        assert!(
+            message.contains(&both) && message.contains("1 mistake"),
+            "{message}"
+        );
     }
 }
 
 #[test]
 fn a_mistake_in_an_alias_names_the_alias() {
-    let said = mistakes("[policy]\nlookup_max_age = '0s'\nclock_skwe = '1m'\n");
-    assert!(said.contains(":2: `policy.lookup_max_age`"), "{said}");
-    assert!(said.contains("did you mean `clock_skew`?"), "{said}");
+    let message = mistakes("[policy]\nlookup_max_age = '0s'\nclock_skwe = '1m'\n");
+    assert!(message.contains(":2: `policy.lookup_max_age`"), "{message}");
+    assert!(message.contains("did you mean `clock_skew`?"), "{message}");
 }
 
 #[test]
 fn a_syntax_error_does_not_hide_the_rest() {
-    let said = mistakes("poll = \n[policy]\nskew = 5\n[normal\n");
+    let message = mistakes("poll = \n[policy]\nskew = 5\n[normal\n");
     assert!(
-        said.contains(":1:") && said.contains(":3: `policy.skew`") && said.contains(":4:"),
-        "{said}"
+        message.contains(":1:") && message.contains(":3: `policy.skew`") && message.contains(":4:"),
+        "{message}"
     );
 }
 
@@ -204,9 +207,9 @@ fn secrets_in_the_file_are_refused_and_never_repeated() {
         "[providers.stripe]\nbase_url = \"https://me:hunter2@api.example.com\"\n",
         "database_url = \"postgres://db/x?password=hunter2\"\n",
     ] {
-        let said = mistakes(secret);
-        assert!(!said.contains("hunter2"), "{said}");
-        assert!(said.contains("/c/unstuck.toml:"), "{said}");
+        let message = mistakes(secret);
+        assert!(!message.contains("hunter2"), "{message}");
+        assert!(message.contains("/c/unstuck.toml:"), "{message}");
     }
 }
 

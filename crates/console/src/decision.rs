@@ -1,6 +1,6 @@
 //! The wording for a stored decision that the team's service carries out: adopt, fail, reverse or not charged.
 //!
-//! None of these can charge. Retries, which can, are worded in [`crate::handed`].
+//! None of these can charge. Retries, which can, are worded in [`crate::retry_text`].
 
 use crate::notice::Notice;
 use crate::ui::{Line, Role};
@@ -9,11 +9,11 @@ use guard::action::Request;
 use guard::approval::{ResumeRequest, ResumeState};
 use guard::plan_line::PlanLine;
 use payments::ids::RecordId;
-use payments::time::{Instant, Now, clock, until, words};
+use payments::time::{Instant, Now, clock, format_duration, until};
 
 /// The operation's newest decision, unless a retry is newer.
 pub fn newest<'w>(world: &'w World, id: &RecordId) -> Option<&'w ResumeRequest> {
-    let request = &world.hand_backs.get(id)?.request;
+    let request = &world.retry_requests.get(id)?.request;
     (!request.is_retry()).then_some(request)
 }
 
@@ -97,7 +97,7 @@ fn describe(decision: &ResumeRequest, at: Instant) -> String {
         (ResumeState::Waiting | ResumeState::Unanswered, _) => format!(
             "{subject} by {} is stored. It expires at {expiry} ({} left).",
             decision.operator,
-            words(until(decision.not_after, at))
+            format_duration(until(decision.not_after, at))
         ),
         (ResumeState::Taken, _) => format!("{subject} was claimed by {name} at {changed_at}."),
         // Nobody took it, so it is not known who changed the rows, or when.

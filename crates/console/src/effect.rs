@@ -35,13 +35,13 @@ impl Run {
 /// The number of a search in the find box. Responses for an older search are ignored.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Default, Serialize, Deserialize)]
 #[serde(transparent)]
-pub struct Question(pub u64);
+pub struct SearchNumber(pub u64);
 
 /// A request of the ticket screen. The response is `Msg::Ticket`.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum TicketWish {
     /// Finds the records that match a search term.
-    Find(Question, SearchTerm),
+    Find(SearchNumber, SearchTerm),
     /// Reads everything that is known about a record's order.
     Case(RecordId),
     /// Finds other cases with the same cause since a given time.

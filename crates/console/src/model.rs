@@ -12,7 +12,7 @@ use crate::notice::Notice;
 use crate::place::{Past, Place, ScreenId};
 use crate::screen::Screens;
 use crate::update::pending_tab::PendingTab;
-use crate::world::picture::Freshness;
+use crate::world::latest_poll::Freshness;
 use crate::world::team::Seat;
 use crate::world::{Setup, World};
 use guard::action::Request;

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::effect::{Question, Run};
+use super::effect::{Run, SearchNumber};
 use crate::keys::key::Chord;
 use guard::log::{LogEntry, Outcome};
 use guard::record_facts::RecordFacts;
@@ -93,7 +93,7 @@ pub enum GroupMsg {
 #[serde(rename_all = "snake_case")]
 pub enum TicketMsg {
     /// The records that match a search.
-    Found(Question, Result<Vec<Candidate>, StoreError>),
+    Found(SearchNumber, Result<Vec<Candidate>, StoreError>),
     /// The case of a record's order, or `None` if nothing is known about it.
     Case(RecordId, Result<Option<Box<Case>>, StoreError>),
     /// Other cases with the same cause since a given time.

@@ -50,7 +50,7 @@ impl Place {
     }
 
     /// Whether typed or pasted text goes to the find box here.
-    pub fn takes_question(&self) -> bool {
+    pub fn takes_search_text(&self) -> bool {
         matches!(self, Self::Screen(ScreenId::TICKET) | Self::Ticket(..))
     }
 

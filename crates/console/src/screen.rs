@@ -13,37 +13,37 @@ use crate::tab::{Name, Screen};
 pub mod answer;
 pub mod audit;
 pub mod conflicts;
-pub mod invariants;
 pub mod overview;
-pub mod reconciliation;
 pub mod record;
 pub mod records;
+pub mod rules;
+pub mod settlement;
 pub mod ticket;
 
 #[derive(Debug)]
 pub struct Screens {
     pub tabs: Vec<Box<dyn Screen>>,
     /// The two pages that any screen can open for a record.
-    pub record: record::State,
-    pub answer: answer::State,
+    pub record: record::RecordScreenState,
+    pub answer: answer::AnswerScreenState,
 }
 
 impl Default for Screens {
     fn default() -> Self {
         let tabs: Vec<Box<dyn Screen>> = vec![
-            Box::new(overview::State::default()),
-            Box::new(records::State::default()),
-            Box::new(records::State::unknown()),
-            Box::new(conflicts::State::default()),
-            Box::new(invariants::State::default()),
-            Box::new(reconciliation::State::default()),
-            Box::new(ticket::State::default()),
-            Box::new(audit::State::default()),
+            Box::new(overview::OverviewScreenState::default()),
+            Box::new(records::RecordsScreenState::default()),
+            Box::new(records::RecordsScreenState::unknown()),
+            Box::new(conflicts::ConflictsScreenState::default()),
+            Box::new(rules::RulesScreenState::default()),
+            Box::new(settlement::SettlementScreenState::default()),
+            Box::new(ticket::TicketScreenState::default()),
+            Box::new(audit::AuditScreenState::default()),
         ];
         Self {
             tabs,
-            record: record::State::default(),
-            answer: answer::State::default(),
+            record: record::RecordScreenState::default(),
+            answer: answer::AnswerScreenState::default(),
         }
     }
 }
@@ -78,11 +78,11 @@ impl Screens {
     }
 
     /// One of the two lists of records.
-    pub fn list(&self, id: ScreenId) -> Option<&records::State> {
+    pub fn list(&self, id: ScreenId) -> Option<&records::RecordsScreenState> {
         self.state(id)
     }
 
-    pub fn find_box(&mut self) -> Option<&mut ticket::State> {
+    pub fn find_box(&mut self) -> Option<&mut ticket::TicketScreenState> {
         let screen: &mut dyn Any = self.get_mut(ScreenId::TICKET)?;
         screen.downcast_mut()
     }

@@ -19,8 +19,8 @@ pub fn sides(head: &str, rows: &[(String, ReadBack)], meant: Meant, width: usize
     let left = (width * 11 / 20).max(10);
     let right = width.saturating_sub(left + 2).max(10);
     let mut lines = vec![Line::new(Role::Heading, format!("{head:<left$}  VERIFIED"))];
-    for (place, (asked, said)) in rows.iter().enumerate() {
-        let (role, said) = match (said, meant) {
+    for (place, (asked, message)) in rows.iter().enumerate() {
+        let (role, message) = match (message, meant) {
             (ReadBack::Yes(what), _) => (Role::Good, format!("ok yes  {what}")),
             (ReadBack::No(what), Meant::Done) => (Role::Critical, format!("!! no  {what}")),
             (ReadBack::No(what), Meant::NotDone) => (Role::Normal, format!("   no  {what}")),
@@ -31,8 +31,8 @@ pub fn sides(head: &str, rows: &[(String, ReadBack)], meant: Meant, width: usize
             left,
             Charset::Unicode,
         );
-        let said = wrap(&said, right, Charset::Unicode);
-        for row in 0..asked.len().max(said.len()) {
+        let message = wrap(&message, right, Charset::Unicode);
+        for row in 0..asked.len().max(message.len()) {
             let cell = |side: &[String]| side.get(row).cloned().unwrap_or_default();
             let asked = fit(
                 &cell(&asked),
@@ -41,7 +41,7 @@ pub fn sides(head: &str, rows: &[(String, ReadBack)], meant: Meant, width: usize
                 Keep::Start,
                 Charset::Unicode,
             );
-            lines.push(Line::plain(format!("{asked}  ")).and(role, cell(&said)));
+            lines.push(Line::plain(format!("{asked}  ")).and(role, cell(&message)));
         }
     }
     lines

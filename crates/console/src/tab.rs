@@ -27,7 +27,7 @@ pub struct Name {
     /// Its line in the help.
     pub says: &'static str,
     /// The names of its queries, which `s` shows.
-    pub questions: &'static [&'static str],
+    pub queries: &'static [&'static str],
 }
 
 /// A screen. Its tab, digit, command and help line are derived from its [`Name`].

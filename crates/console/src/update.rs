@@ -70,9 +70,9 @@ fn take(model: &mut Model, msg: Msg, now: Now) -> Out {
         Msg::Wake => model.in_plan(|plan, world| plan.expire(world, now)),
         Msg::Connected(facts) => {
             model.world.setup.context.role.clone_from(&facts.role);
-            let said = model.world.facts.take().and_then(|before| before.read_only);
+            let message = model.world.facts.take().and_then(|before| before.read_only);
             if let Some(why) = &model.world.facts.insert(*facts).read_only
-                && said.as_ref() != Some(why)
+                && message.as_ref() != Some(why)
                 && model.world.setup.acting == Acting::On
             {
                 return Out::caution(format!("Read-only mode: {why}"), now);
@@ -82,11 +82,11 @@ fn take(model: &mut Model, msg: Msg, now: Now) -> Out {
         Msg::RecordFacts(id, read) => return record(model, id, read, now),
         Msg::Found(text, result) => return found(model, &text, result.as_deref(), now),
         Msg::Guard(run, msg) => return answer(model, run, msg, now),
-        Msg::Ticket(TicketMsg::Found(question, found)) => {
+        Msg::Ticket(TicketMsg::Found(search_number, found)) => {
             let out = model
                 .screens
                 .find_box()
-                .map(|find| find.on_found(question, found))
+                .map(|find| find.on_found(search_number, found))
                 .unwrap_or_default();
             // Do not change the page while the operator is typing, reading a plan or on another
             // screen.
@@ -147,7 +147,7 @@ fn record(model: &mut Model, id: RecordId, read: Read, now: Now) -> Out {
         Err(error) => Some((id, error.to_string())),
     };
     // The support verdict uses the same rows, so it must not lag behind the record.
-    polls::hand_back_news(model, now).and(model.read_case().filter(|_| has_changed))
+    polls::retry_news(model, now).and(model.read_case().filter(|_| has_changed))
 }
 
 fn found(model: &mut Model, text: &str, found: Result<&[Candidate], &StoreError>, now: Now) -> Out {
@@ -177,7 +177,7 @@ fn answer(model: &mut Model, run: Run, mut msg: GuardMsg, now: Now) -> Out {
             return Out::info(
                 format!(
                     "An earlier action ended with the outcome: {}.",
-                    acted.outcome.word()
+                    acted.outcome.as_str()
                 ),
                 now,
             )
@@ -193,7 +193,7 @@ fn answer(model: &mut Model, run: Run, mut msg: GuardMsg, now: Now) -> Out {
     if plan.running_group().is_some() {
         plan.steps
             .form
-            .words()
+            .operator_input()
             .ticket
             .trim()
             .clone_into(&mut model.last_ticket);
@@ -208,8 +208,11 @@ fn answer(model: &mut Model, run: Run, mut msg: GuardMsg, now: Now) -> Out {
         model.world.keep_from(&mut msg);
         return plan.on_answer(&model.world, msg, now);
     };
-    if let Some(made) = plan.one().and_then(|one| one.handed_back(&acted.outcome)) {
-        model.world.hand_backs.expect(id.clone(), made.after);
+    if let Some(made) = plan
+        .one()
+        .and_then(|one| one.requested_retry(&acted.outcome))
+    {
+        model.world.retry_requests.expect(id.clone(), made.after);
     }
     if let Some(unstored) = acted
         .evidence
@@ -219,7 +222,7 @@ fn answer(model: &mut Model, run: Run, mut msg: GuardMsg, now: Now) -> Out {
         model.world.keep_for_session(id.clone(), unstored);
     }
     if let Some(ticket) =
-        Some(plan.steps.form.words().ticket.trim()).filter(|ticket| !ticket.is_empty())
+        Some(plan.steps.form.operator_input().ticket.trim()).filter(|ticket| !ticket.is_empty())
     {
         ticket.clone_into(&mut model.last_ticket);
     }

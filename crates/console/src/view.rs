@@ -20,11 +20,11 @@ use crate::ui::widgets::tabs::{self, Here, Tab};
 use crate::ui::{Canvas, Line, Role};
 use crate::update::line::completions;
 use crate::world::Acting;
-use crate::world::picture::Freshness;
+use crate::world::latest_poll::Freshness;
 use monitor::store_error::StoreError;
 use payments::environment::EnvironmentKind;
 use payments::text::wide::{Keep, cut};
-use payments::time::{Now, clock, spoken, words};
+use payments::time::{Now, clock, format_duration, spoken};
 
 pub fn view(model: &Model, frame: &mut Frame<'_>, now: Now) {
     let (area, world) = (frame.area(), &model.world);
@@ -38,11 +38,11 @@ pub fn view(model: &Model, frame: &mut Frame<'_>, now: Now) {
     rule(model, &mut canvas, page.rule, freshness, now);
     if model.plan().is_none() {
         let mut body = page.body;
-        if freshness.is_old() && model.world.picture.snapshot().is_some() {
+        if freshness.is_old() && model.world.latest_poll.snapshot().is_some() {
             let (head, rest) = top(body, 1);
             let as_of = Line::new(
                 Role::Stale,
-                format!(" as of {} ", model.world.picture.as_of()),
+                format!(" as of {} ", model.world.latest_poll.as_of()),
             );
             canvas.line(
                 head,
@@ -187,10 +187,10 @@ pub fn data_age(freshness: Freshness) -> (String, Role) {
         Freshness::Waiting => ("data NOT KNOWN".to_owned(), Role::Unknown),
         Freshness::Fresh(old) => (format!("data {} old", spoken(old)), Role::Dim),
         Freshness::Ageing(old) => (format!("data {} old", spoken(old)), Role::Caution),
-        Freshness::Stale(old) => (format!("data STALE {}", words(old)), Role::Stale),
-        Freshness::Lost(Some(old)) => (format!("data STALE {}", words(old)), Role::Lost),
+        Freshness::Stale(old) => (format!("data STALE {}", format_duration(old)), Role::Stale),
+        Freshness::Lost(Some(old)) => (format!("data STALE {}", format_duration(old)), Role::Lost),
         Freshness::Lost(None) => ("data NOT KNOWN".to_owned(), Role::Lost),
-        Freshness::Paused(old) => (format!("PAUSED {}", words(old)), Role::Stale),
+        Freshness::Paused(old) => (format!("PAUSED {}", format_duration(old)), Role::Stale),
     }
 }
 
@@ -295,7 +295,7 @@ fn rule(model: &Model, canvas: &mut Canvas<'_>, area: Rect, freshness: Freshness
             canvas.clear(area, Role::Stale);
             let why = model
                 .world
-                .picture
+                .latest_poll
                 .why_no_action(model.world.setup.poll_every, now)
                 .unwrap_or_default();
             canvas.line(area, &Line::new(Role::Stale, format!(" {why}")));
@@ -307,20 +307,23 @@ fn rule(model: &Model, canvas: &mut Canvas<'_>, area: Rect, freshness: Freshness
 fn lost_banner(model: &Model, now: Now) -> String {
     // The database responds, but its tables are not mapped.
     if let Some(StoreError::CannotAnswer { .. }) =
-        model.world.picture.errors.back().map(|last| &last.why)
+        model.world.latest_poll.errors.back().map(|last| &last.why)
     {
         return "XX CONNECTED, BUT THE TABLES DO NOT MATCH THE MAPPING. Nothing is known. XX"
             .to_owned();
     }
     let since = model
         .world
-        .picture
+        .latest_poll
         .lost_since()
         .map_or_else(String::new, |since| {
-            format!(" {} ago", words(payments::time::age(since.0, now.0)))
+            format!(
+                " {} ago",
+                format_duration(payments::time::age(since.0, now.0))
+            )
         });
-    let seen = if model.world.picture.snapshot().is_some() {
-        format!("Numbers are as of {}.", model.world.picture.as_of())
+    let seen = if model.world.latest_poll.snapshot().is_some() {
+        format!("Numbers are as of {}.", model.world.latest_poll.as_of())
     } else {
         "No data has been read yet.".to_owned()
     };

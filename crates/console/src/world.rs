@@ -27,16 +27,16 @@ use payments::record::Record;
 use payments::recovery::Step;
 use payments::time::{Instant, Now, Seconds};
 
-pub mod hand_backs;
+pub mod latest_poll;
 pub mod lesson;
 pub mod marks;
-pub mod picture;
+pub mod retry_requests;
 pub mod team;
 
-use hand_backs::HandBacks;
+use latest_poll::{Freshness, LatestPoll};
 use lesson::Practice;
 use marks::Marks;
-use picture::{Freshness, LatestPoll};
+use retry_requests::RetryRequests;
 use team::Team;
 
 /// The maximum number of records kept in full. The oldest reads are dropped first.
@@ -94,7 +94,7 @@ pub struct World {
     /// The facts about the server, read on connecting.
     pub facts: Option<ServerFacts>,
     /// The snapshot and its age.
-    pub picture: LatestPoll,
+    pub latest_poll: LatestPoll,
     pub attention: Attention,
     /// Samples of the signals since the start.
     pub histories: BTreeMap<Signal, History>,
@@ -107,7 +107,7 @@ pub struct World {
     /// The last record that could not be read in full, and the error.
     pub trouble: Option<(RecordId, String)>,
     /// The retry requests for the service's recoverer, and their states.
-    pub hand_backs: HandBacks,
+    pub retry_requests: RetryRequests,
     /// Look-ups that are not stored: kept for this session.
     pub session_evidence: BTreeMap<RecordId, Vec<Evidence>>,
     /// Columns and rows of the terminal.
@@ -120,42 +120,42 @@ impl World {
         Self {
             setup,
             facts: None,
-            picture: LatestPoll::default(),
+            latest_poll: LatestPoll::default(),
             attention: Attention::Close,
             histories: BTreeMap::new(),
             marks: Marks::default(),
             zone: TimeFormat::Ages,
             records: BTreeMap::new(),
             trouble: None,
-            hand_backs: HandBacks::default(),
+            retry_requests: RetryRequests::default(),
             session_evidence: BTreeMap::new(),
             size: (80, 24),
         }
     }
 
     pub fn snapshot(&self) -> Option<&Snapshot> {
-        self.picture.snapshot()
+        self.latest_poll.snapshot()
     }
 
     /// Returns how current the data is.
     pub fn freshness(&self, now: Now) -> Freshness {
-        self.picture
+        self.latest_poll
             .freshness(self.attention.poll_every(self.setup.poll_every), now)
     }
 
     /// Returns the database time from which ages are computed. For a stale snapshot it is the time
     /// of the snapshot, so that its ages stop growing.
     pub fn db_now(&self, now: Now) -> Instant {
-        match self.picture.snapshot() {
+        match self.latest_poll.snapshot() {
             Some(snapshot) if self.freshness(now).is_old() => snapshot.db_now,
-            Some(_) | None => self.picture.db_now(now),
+            Some(_) | None => self.latest_poll.db_now(now),
         }
     }
 
     /// Returns the newest known version of a record.
     pub fn record(&self, id: &RecordId) -> Option<&Record> {
         let read = self.records.get(id).map(|d| &d.detail.record);
-        match (self.picture.record(id), read) {
+        match (self.latest_poll.record(id), read) {
             (Some(polled), Some(read)) if read.changed_at > polled.changed_at => Some(read),
             (Some(polled), _) => Some(polled),
             (None, read) => read,
@@ -180,7 +180,7 @@ impl World {
 
     /// Returns the snapshot and its alarms.
     pub fn assessed(&self) -> Option<(&Snapshot, &Assessment)> {
-        let situation = &self.picture.shown()?.situation;
+        let situation = &self.latest_poll.shown()?.situation;
         Some((
             situation.snapshot(),
             situation.assessment(&self.setup.normals),
@@ -189,7 +189,7 @@ impl World {
 
     /// Groups the waiting payments by cause, the largest group first.
     pub fn causes(&self) -> &[Group] {
-        let Some(seen) = self.picture.shown() else {
+        let Some(seen) = self.latest_poll.shown() else {
             return &[];
         };
         seen.situation.causes(self.setup.context.policy.stuck_after)
@@ -197,7 +197,7 @@ impl World {
 
     /// Returns the listed records that the Overview's headline counts.
     pub fn waiting(&self) -> Vec<&Record> {
-        let Some(seen) = self.picture.shown() else {
+        let Some(seen) = self.latest_poll.shown() else {
             return Vec::new();
         };
         seen.situation
@@ -254,7 +254,7 @@ impl World {
     /// Returns the reason why a request cannot be started at all, with advice. The guard makes the
     /// checks that depend on the record.
     pub fn why_not(&self, request: Request, now: Now) -> Option<String> {
-        if let Some(why) = self.picture.why_no_action(self.setup.poll_every, now) {
+        if let Some(why) = self.latest_poll.why_no_action(self.setup.poll_every, now) {
             return Some(why);
         }
         if request == Request::LookUp {
@@ -331,7 +331,7 @@ impl World {
                 .evidence
                 .sort_by_key(|e| std::cmp::Reverse((e.started_at, e.id)));
         }
-        self.hand_backs
+        self.retry_requests
             .read_whole(facts, &self.setup.context.operator);
         let newer_is_kept = self.records.get(&id).is_some_and(|kept| kept.at > facts.at);
         if !newer_is_kept {
@@ -352,9 +352,9 @@ impl World {
 
     /// Drops old reads of records that are no longer listed. Opening one reads it again.
     pub fn forget_ended(&mut self, now: Now) {
-        let (oldest, picture) = (ENDED_KEPT.before(self.db_now(now)), &self.picture);
+        let (oldest, latest_poll) = (ENDED_KEPT.before(self.db_now(now)), &self.latest_poll);
         self.records
-            .retain(|id, facts| facts.at > oldest || picture.record(id).is_some());
+            .retain(|id, facts| facts.at > oldest || latest_poll.record(id).is_some());
     }
 }
 

@@ -113,7 +113,7 @@ fn is_near(known: &str, typed: &str) -> bool {
 }
 
 /// Parses a duration such as "5m" or "1h 30m" into whole seconds.
-pub fn length(text: &str) -> Result<Seconds, String> {
+pub fn parse_duration(text: &str) -> Result<Seconds, String> {
     let hint = "a duration such as \"90s\", \"5m\" or \"24h\"";
     let length = humantime::parse_duration(text).map_err(|_| format!("must be {hint}"))?;
     if text

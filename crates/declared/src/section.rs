@@ -9,7 +9,7 @@ use toml::de::{DeTable, DeValue};
 use payments::live::key_text;
 use payments::time::Seconds;
 
-use super::{Placed, Reading, is_near, length};
+use super::{Placed, Reading, is_near, parse_duration};
 
 /// The words before the list of a table's keys in the message about an unknown key.
 pub const VALID_KEYS: &str = "the valid keys are: ";
@@ -207,8 +207,8 @@ impl<'r> Section<'r> {
     }
 
     /// Reads a duration such as "5m".
-    pub fn length(&mut self, key: &'static str) -> Option<Placed<Seconds>> {
-        self.parsed(key, length)
+    pub fn duration(&mut self, key: &'static str) -> Option<Placed<Seconds>> {
+        self.parsed(key, parse_duration)
     }
 
     pub fn number(&mut self, key: &'static str) -> Option<Placed<u64>> {

@@ -29,10 +29,10 @@ pub struct Carrier {
 
 /// A handle with which incidents and tests control a running carrier. Cheap to clone.
 #[derive(Debug, Clone, Default)]
-pub struct CarrierControl(Arc<Locked<Inside>>);
+pub struct CarrierControl(Arc<Locked<CarrierState>>);
 
 #[derive(Debug, Default)]
-struct Inside {
+struct CarrierState {
     reach: Reach,
     parcels: BTreeMap<String, Parcel>,
     asked: usize,
@@ -128,7 +128,7 @@ async fn ship(
             )
                 .into_response();
         }
-        Reach::Silent => std::future::pending::<()>().await,
+        Reach::NoResponse => std::future::pending::<()>().await,
     }
     let (code, parcel) = desk.0.with(|state| {
         if let Some(parcel) = state.parcels.get(key) {

@@ -11,11 +11,11 @@ use super::system::SKU;
 use super::{LabError, http};
 
 /// How long a client waits for an answer.
-const PATIENCE: Duration = Duration::from_secs(30);
+const RESPONSE_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// The result of a client's request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Told {
+pub(super) enum ClientResponse {
     /// A response, with its HTTP status and its `Retry-After` delay, if any.
     Answer {
         code: u16,
@@ -25,7 +25,7 @@ pub(super) enum Told {
     Nothing,
 }
 
-impl Told {
+impl ClientResponse {
     pub(super) fn code(self) -> Option<u16> {
         match self {
             Self::Answer { code, .. } => Some(code),
@@ -52,38 +52,38 @@ impl Clients {
     }
 
     /// Sends one payment request to one pod.
-    pub(super) async fn pay(&self, pod: usize, purchase: &Purchase) -> Told {
+    pub(super) async fn pay(&self, pod: usize, purchase: &Purchase) -> ClientResponse {
         let Some(url) = self.url(pod) else {
-            return Told::Nothing;
+            return ClientResponse::Nothing;
         };
         let request = self
             .http
             .post(format!("{url}/payments"))
             .header("idempotency-key", &purchase.key)
             .header("x-scope", &purchase.scope)
-            .timeout(PATIENCE)
+            .timeout(RESPONSE_TIMEOUT)
             .json(&json!({
                 "order_id": purchase.order, "amount": purchase.amount,
                 "currency": purchase.currency, "customer_id": purchase.customer,
             }));
-        told(request).await
+        client_response(request).await
     }
 
     /// Starts a checkout, or repeats the request for it. The idempotency key is the checkout's id.
-    pub(super) async fn check_out(&self, pod: usize, purchase: &Purchase) -> Told {
+    pub(super) async fn check_out(&self, pod: usize, purchase: &Purchase) -> ClientResponse {
         let Some(url) = self.url(pod) else {
-            return Told::Nothing;
+            return ClientResponse::Nothing;
         };
         let request = self
             .http
             .put(format!("{url}/checkouts/{}", purchase.key))
             .header("x-scope", &purchase.scope)
-            .timeout(PATIENCE)
+            .timeout(RESPONSE_TIMEOUT)
             .json(&json!({
                 "order_id": purchase.order, "sku": SKU, "quantity": 1, "amount": purchase.amount,
                 "currency": purchase.currency, "customer_id": purchase.customer,
             }));
-        told(request).await
+        client_response(request).await
     }
 
     /// Returns the idempotency key for attempt `nth`, counted from 0. `made` is the original key.
@@ -96,7 +96,7 @@ impl Clients {
     }
 }
 
-async fn told(request: reqwest::RequestBuilder) -> Told {
+async fn client_response(request: reqwest::RequestBuilder) -> ClientResponse {
     match request.send().await {
         Ok(answer) => {
             let seconds = answer
@@ -106,23 +106,28 @@ async fn told(request: reqwest::RequestBuilder) -> Told {
             let retry_after = seconds
                 .and_then(|text| text.parse().ok())
                 .map(Duration::from_secs);
-            Told::Answer {
+            ClientResponse::Answer {
                 code: answer.status().as_u16(),
                 retry_after,
             }
         }
-        Err(_) => Told::Nothing,
+        Err(_) => ClientResponse::Nothing,
     }
 }
 
 impl Clients {
     /// Sends the payment to each pod in turn, until the response is final or `tries` are used up. A
     /// client without flaws uses the same key each time.
-    pub(super) async fn insist(&self, first_pod: usize, purchase: &Purchase, tries: usize) -> Told {
-        let mut told = Told::Nothing;
+    pub(super) async fn insist(
+        &self,
+        first_pod: usize,
+        purchase: &Purchase,
+        tries: usize,
+    ) -> ClientResponse {
+        let mut client_response = ClientResponse::Nothing;
         for attempt in 0..tries {
             let key = self.key(&purchase.key, attempt);
-            told = self
+            client_response = self
                 .pay(
                     first_pod + attempt,
                     &Purchase {
@@ -131,16 +136,18 @@ impl Clients {
                     },
                 )
                 .await;
-            let pause = match told {
-                Told::Answer {
+            let pause = match client_response {
+                ClientResponse::Answer {
                     code: 409 | 503,
                     retry_after,
                 } => retry_after.unwrap_or(Duration::from_secs(1)),
-                Told::Nothing | Told::Answer { code: 500, .. } => Duration::from_millis(500),
-                Told::Answer { .. } => return told,
+                ClientResponse::Nothing | ClientResponse::Answer { code: 500, .. } => {
+                    Duration::from_millis(500)
+                }
+                ClientResponse::Answer { .. } => return client_response,
             };
             tokio::time::sleep(pause.min(Duration::from_secs(3))).await;
         }
-        told
+        client_response
     }
 }

@@ -15,6 +15,7 @@
 
 mod account;
 mod bundled;
+mod clean_up;
 mod database;
 mod error;
 mod find;
@@ -23,7 +24,6 @@ mod options;
 mod running;
 mod server;
 mod supervise;
-mod sweep;
 mod workdir;
 
 use std::path::PathBuf;

@@ -48,7 +48,7 @@ struct Shared {
     habits: ProviderFeatures,
     client: reqwest::Client,
     ledger: Locked<ledger::Ledger>,
-    moods: Locked<response_mode::Moods>,
+    moods: Locked<response_mode::ResponseSettings>,
     holds: hold::Holds,
     access: Locked<Vec<Access>>,
     notices: Locked<notice::Notices>,

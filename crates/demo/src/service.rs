@@ -38,7 +38,7 @@ use recoverer::Worker;
 
 pub use flaw::{Flaw, ServiceBehaviour};
 pub use job::{JobReport, Jobs};
-pub use meeting::Meetings;
+pub use meeting::RaceBarriers;
 pub use options::{Job, PROVIDER, Recoverer, ServiceOptions};
 pub use pod::Pod;
 pub use recoverer::Recovered;
@@ -97,7 +97,7 @@ impl Service {
         options: &ServiceOptions,
     ) -> Result<Self, LabError> {
         let stalls = options.stalls.clone();
-        let options = Arc::new(options.clone().without_what_it_lacks());
+        let options = Arc::new(options.clone().disable_unsupported_recoverer());
         let setup = Setup {
             database: database.clone(),
             provider: provider.to_owned(),

@@ -40,12 +40,12 @@ impl System {
 
 /// The enabled systems and the external services that they need. Dropping it stops those services.
 #[derive(Debug)]
-pub(super) struct Surroundings {
+pub(super) struct OptionalSystems {
     systems: Vec<System>,
     carrier: Option<Carrier>,
 }
 
-impl Surroundings {
+impl OptionalSystems {
     pub(super) async fn start(
         database: &PgConnectOptions,
         systems: Vec<System>,

@@ -95,7 +95,7 @@ async fn one(clients: Clients, provider: ProviderControl, seed: u64, nth: u64) {
     let pod = dice.usize(0..16);
     match dice.u8(0..100) {
         0..6 => {
-            provider.destine(&purchase.order, ChargeScript::declined("card_declined"));
+            provider.script_charge(&purchase.order, ChargeScript::declined("card_declined"));
             clients.insist(pod, &purchase, TRIES).await;
         }
         6..14 => {

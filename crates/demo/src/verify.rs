@@ -5,13 +5,13 @@
 //! depends on timing: the script holds and releases charges, synchronises racing requests and
 //! expires leases. Charges are counted at the provider.
 
+mod client_response;
 mod deleted_record;
 mod killed_pod;
 mod no_key;
 mod other_payload;
 mod slow_provider;
 mod test_run;
-mod told;
 mod twenty_at_once;
 mod two_pods;
 
@@ -25,8 +25,8 @@ use super::LabError;
 use super::cluster::{Cluster, LabDatabase};
 use super::service::{Service, ServiceBehaviour};
 
+pub use client_response::ClientResponse;
 pub use test_run::TestRun;
-pub use told::Told;
 
 /// Every row, in the table's order.
 pub const ALL: &[&Row] = &[
@@ -55,7 +55,7 @@ pub struct Row {
     pub naive: Option<Side>,
     pub correct: Option<Side>,
     /// Sends the clients' requests and returns the observed results.
-    pub script: for<'a> fn(&'a mut TestRun) -> BoxFuture<'a, Result<Seen, LabError>>,
+    pub script: for<'a> fn(&'a mut TestRun) -> BoxFuture<'a, Result<Observations, LabError>>,
 }
 
 impl Row {
@@ -73,7 +73,7 @@ impl Row {
 pub struct Side {
     /// The service it is run against.
     pub conduct: ServiceBehaviour,
-    /// The expected results, in the format of [`Seen`].
+    /// The expected results, in the format of [`Observations`].
     pub expected: &'static [&'static str],
 }
 
@@ -88,15 +88,15 @@ pub enum Which {
 
 /// The result of a script: answers, rows and charges, each in a few words.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Seen(pub Vec<String>);
+pub struct Observations(pub Vec<String>);
 
 /// The result of running one cell.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Ended {
     /// The table has no such cell.
     NotInTable,
-    AsExpected(Seen),
-    Differs(Seen),
+    AsExpected(Observations),
+    Differs(Observations),
     /// The script could not be run to its end.
     NotRun(String),
 }
@@ -140,7 +140,11 @@ impl TestServer {
     }
 
     /// Runs a row's script against a service with the given flaws, without checking the results.
-    pub async fn see(&self, row: &Row, conduct: ServiceBehaviour) -> Result<Seen, LabError> {
+    pub async fn see(
+        &self,
+        row: &Row,
+        conduct: ServiceBehaviour,
+    ) -> Result<Observations, LabError> {
         let database = if conduct == ServiceBehaviour::CORRECT {
             &self.correct
         } else {

@@ -21,7 +21,7 @@ use super::incident::Incident;
 use super::incident::{Ended, Ending, Setting, Stage, Story};
 use super::provider::{Keys, LabProvider, ProviderControl};
 use super::service::{Service, ServiceBehaviour, ServiceOptions};
-use super::system::{Surroundings, System};
+use super::system::{OptionalSystems, System};
 use super::task::Task;
 use super::traffic::{Baskets, Traffic};
 use super::{LabError, policy, sql};
@@ -34,16 +34,16 @@ pub use login::ConsoleLogin;
 pub use options::{ENVIRONMENT, ENVIRONMENT_KIND, WorldOptions};
 
 /// The result of staging the incident, or `None` while that is in progress.
-type Telling = Option<Result<Story, Arc<LabError>>>;
+type StagingResult = Option<Result<Story, Arc<LabError>>>;
 
 #[derive(Debug)]
 pub struct World {
     // Fields are dropped in this order, so that each part stops before the parts that it uses.
     telling: Task,
     traffic: Traffic,
-    told: watch::Receiver<Telling>,
+    reported: watch::Receiver<StagingResult>,
     stage: Stage,
-    surroundings: Surroundings,
+    surroundings: OptionalSystems,
     provider: LabProvider,
     login: ConsoleLogin,
     approver: ConsoleLogin,
@@ -62,7 +62,7 @@ impl World {
         let cluster = Cluster::start(options.cluster.clone()).await?;
         let mut world = Self::start_in(&cluster, options).await?;
         if cluster.directory().is_some() {
-            world.database.goes_with_its_server();
+            world.database.skip_removal();
         }
         world.cluster = Some(cluster);
         Ok(world)
@@ -77,7 +77,7 @@ impl World {
         install(&database).await?;
         let login = ConsoleLogin::create(&mut database, cluster, Role::Operator).await?;
         let approver = ConsoleLogin::create(&mut database, cluster, Role::Approver).await?;
-        let surroundings = Surroundings::start(&owner, systems(&options)).await?;
+        let surroundings = OptionalSystems::start(&owner, systems(&options)).await?;
         let provider =
             LabProvider::start_as(surroundings.habits(options.provider), options.seed).await?;
         let recoverer = Service::recoverer_login(&mut database).await?;
@@ -110,13 +110,13 @@ impl World {
             clients,
             database: owner.application_name("unstuck-lab-story"),
         };
-        let (tell, told) = watch::channel(None);
+        let (tell, reported) = watch::channel(None);
         let telling = Task::spawn(tell_incident(stage.clone(), options.clone(), tell));
         let source = cluster.source().clone();
         Ok(Self {
             telling,
             traffic,
-            told,
+            reported,
             stage,
             surroundings,
             provider,
@@ -135,9 +135,12 @@ impl World {
     /// # Errors
     /// [`LabError::Story`] if the incident could not be staged.
     pub async fn story(&self) -> Result<Story, LabError> {
-        let mut told = self.told.clone();
+        let mut reported = self.reported.clone();
         let ended = || LabError::Story("the demo stopped before it was ready".to_owned());
-        let telling = told.wait_for(Option::is_some).await.map_err(|_| ended())?;
+        let telling = reported
+            .wait_for(Option::is_some)
+            .await
+            .map_err(|_| ended())?;
         match &*telling {
             Some(Ok(story)) => Ok(story.clone()),
             Some(Err(error)) => Err(LabError::Story(error.to_string())),
@@ -146,7 +149,11 @@ impl World {
     }
 
     /// Stages another incident in this demo. The service keeps the flaws that it was started with.
-    pub async fn tell_also(&self, incident: &Incident, seed: u64) -> Result<Story, LabError> {
+    pub async fn stage_another_incident(
+        &self,
+        incident: &Incident,
+        seed: u64,
+    ) -> Result<Story, LabError> {
         (incident.tell)(&Stage {
             seed,
             ..self.stage.clone()
@@ -159,8 +166,8 @@ impl World {
     }
 
     /// Returns the incident's records if it has been staged, without waiting.
-    pub fn told(&self) -> Option<Story> {
-        match &*self.told.borrow() {
+    pub fn reported(&self) -> Option<Story> {
+        match &*self.reported.borrow() {
             Some(Ok(story)) => Some(story.clone()),
             Some(Err(_)) | None => None,
         }
@@ -208,7 +215,7 @@ impl World {
 
     /// Writes the file through which a second console joins as the approver. `first` is the first
     /// operator's name.
-    pub fn second_seat(&self, first: &str) -> Result<SecondOperator, LabError> {
+    pub fn invite_approver(&self, first: &str) -> Result<SecondOperator, LabError> {
         let seat = JoinInfo {
             database: SecretString::from(self.approver_url()),
             provider: self.provider_url(),
@@ -288,8 +295,8 @@ impl World {
     }
 }
 
-async fn tell_incident(stage: Stage, options: WorldOptions, tell: watch::Sender<Telling>) {
-    let told = match options.incident {
+async fn tell_incident(stage: Stage, options: WorldOptions, tell: watch::Sender<StagingResult>) {
+    let reported = match options.incident {
         None => Ok(Story {
             records: Vec::new(),
         }),
@@ -298,10 +305,10 @@ async fn tell_incident(stage: Stage, options: WorldOptions, tell: watch::Sender<
             (incident.tell)(&stage).await.map_err(Arc::new)
         }
     };
-    if let Err(error) = &told {
+    if let Err(error) = &reported {
         tracing::error!(%error, "the incident could not be set up");
     }
-    tell.send(Some(told)).ok();
+    tell.send(Some(reported)).ok();
 }
 
 fn setting(options: &WorldOptions) -> Setting {

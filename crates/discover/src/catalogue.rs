@@ -41,7 +41,7 @@ pub struct Column {
     pub checks: Vec<String>,
     /// What stands in it, the most frequent first; empty: not looked at, or no rows.
     #[serde(skip)]
-    pub seen: Vec<Seen>,
+    pub seen: Vec<ObservedValue>,
     /// How far the newest time is ahead of the clock, read as UTC.
     #[serde(skip)]
     pub minutes_ahead: i64,
@@ -49,7 +49,7 @@ pub struct Column {
 
 /// A word that stands in a column.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Seen {
+pub struct ObservedValue {
     pub word: String,
     /// Rows have it for a short time only.
     pub passes: bool,

@@ -34,7 +34,7 @@ pub fn named(kind: EnvironmentKind) -> Environment {
     let name = match kind {
         EnvironmentKind::Production => "prod",
         EnvironmentKind::Development => "dev",
-        EnvironmentKind::Staging | EnvironmentKind::Demo => kind.word(),
+        EnvironmentKind::Staging | EnvironmentKind::Demo => kind.as_str(),
     };
     Environment {
         name: name.to_owned(),
@@ -51,7 +51,7 @@ pub fn section(environment: &Environment, schema: &str, mode: Option<Mode>) -> S
     format!(
         "[environments.{}]\nkind = \"{}\"\nschema = {}\n{mode}",
         environment.name,
-        environment.kind.word(),
+        environment.kind.as_str(),
         Value::from(schema)
     )
 }
@@ -62,7 +62,7 @@ pub fn next_step(environment: &Environment) -> String {
         "Before --act can change anything, the database's owner must run: unstuck install \
          --apply --environment {} --kind {}",
         environment.name,
-        environment.kind.word()
+        environment.kind.as_str()
     )
 }
 

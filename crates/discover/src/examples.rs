@@ -233,7 +233,7 @@ impl Inspector<'_> {
         let statement = sample::statement("recent rows", sql, given.len());
         let read = self
             .store
-            .at_desk(ROWS, "reading recent rows", async |reading| {
+            .read_interactive(ROWS, "reading recent rows", async |reading| {
                 reading.ask::<Value>(&statement, given).await
             });
         let documents = not_seen(read.await).unwrap_or_default();

@@ -14,7 +14,7 @@ use super::lexicon::Sense as S;
 use super::names::senses;
 use super::proposal::Relation;
 use super::row::{self, Row};
-use super::states::{State, marked};
+use super::states::{MappedState, marked};
 use mapping::Source;
 pub use template::FILL_IN;
 use template::{Sample, Templater};
@@ -57,8 +57,8 @@ impl Outcome {
     /// Whether a name such as `paid_at` or `payment.failed` announces this outcome.
     fn is_named_by(self, name: &str) -> bool {
         let state = match self {
-            Self::Succeeded => State::Succeeded,
-            Self::Failed => State::Failed,
+            Self::Succeeded => MappedState::Succeeded,
+            Self::Failed => MappedState::Failed,
         };
         marked(name) == Some(state)
     }

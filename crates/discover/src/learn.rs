@@ -352,7 +352,7 @@ fn amount_unit((row, found): &Pair<'_>) -> Option<&'static str> {
             fraction.bytes().all(|digit| digit == b'0').then_some(whole)
         });
     let is_minor = whole.and_then(|whole| whole.parse().ok()) == Some(found.charge.money.amount);
-    let is_major = Money::from_whole_text(amount, &found.charge.money.currency) == Some(charged);
+    let is_major = Money::parse_major_units(amount, &found.charge.money.currency) == Some(charged);
     match (is_minor, is_major) {
         (true, false) => Some("minor"),
         (false, true) => Some("major"),

@@ -185,7 +185,7 @@ impl<'s> Inspector<'s> {
     pub async fn discover(&self) -> Result<Discovery, StoreError> {
         let mut found = self
             .store
-            .at_desk(CATALOGUE, WHAT, async |reading| {
+            .read_interactive(CATALOGUE, WHAT, async |reading| {
                 read::everything(reading).await
             })
             .await?;
@@ -208,7 +208,7 @@ impl<'s> Inspector<'s> {
             };
             for role in ["status", "recovery_point"] {
                 if relation.column(role).is_some() {
-                    let looked = self.store.at_desk(ROWS, WHAT, async |reading| {
+                    let looked = self.store.read_interactive(ROWS, WHAT, async |reading| {
                         sample::look(table, relation, role, reading).await
                     });
                     not_seen(looked.await);
@@ -218,7 +218,7 @@ impl<'s> Inspector<'s> {
         found.proposal = propose(&found.tables, payments);
         self.find_link_in_rows(found).await;
         if let Some((table, payments)) = found.payments() {
-            let asked = self.store.at_desk(ROWS, WHAT, async |reading| {
+            let asked = self.store.read_interactive(ROWS, WHAT, async |reading| {
                 sample::orders(table, payments, reading).await
             });
             found.orders = not_seen(asked.await).unwrap_or_default();

@@ -12,7 +12,7 @@ use super::lexicon::Sense as S;
 use super::names::{senses, words};
 use super::proposal::Relation;
 use super::roles;
-use super::states::{State, marked, states};
+use super::states::{MappedState, marked, states};
 use super::values::Values;
 use mapping::Source;
 
@@ -256,16 +256,16 @@ fn sort_statuses(status: Option<&Column>, rows: &[Values]) -> (Vec<String>, Vec<
     let mut ended = Vec::new();
     for ((word, count), state) in counts.into_iter().zip(states(&words)) {
         let is_paid = match state {
-            Some(State::Failed) => {
+            Some(MappedState::Failed) => {
                 ended.push(word);
                 continue;
             }
-            Some(State::Succeeded) => count.paid >= count.unpaid,
-            Some(State::Refunded) => true,
+            Some(MappedState::Succeeded) => count.paid >= count.unpaid,
+            Some(MappedState::Refunded) => true,
             // An order has its first status before it is paid, even if most keep it until they are shipped.
-            Some(State::Created) => false,
+            Some(MappedState::Created) => false,
             _ if word.eq_ignore_ascii_case("pending") => false,
-            Some(State::Open | State::Unknown) | None => {
+            Some(MappedState::Open | MappedState::Unknown) | None => {
                 count.paid > count.unpaid.saturating_mul(NEARLY_ALL)
             }
         };
@@ -284,7 +284,7 @@ fn paid_flag(table: &Table) -> Option<Source> {
         let is_about_money = name
             .iter()
             .any(|word| ["paid", "bezahlt", "pagado", "paye"].contains(&word.as_str()));
-        name.len() == 1 && is_about_money && marked(&column.name) == Some(State::Succeeded)
+        name.len() == 1 && is_about_money && marked(&column.name) == Some(MappedState::Succeeded)
     };
     table.columns.iter().filter(says_paid).find_map(|column| {
         let is_time = matches!(column.kind(), Kind::Instant | Kind::LocalTime) && !column.required;

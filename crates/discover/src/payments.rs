@@ -9,7 +9,7 @@ use super::provider_ids::{self, IdPlace};
 use super::records::says_idempotency;
 use super::roles;
 use super::sample::Orders;
-use super::states::{State, Words, is_hold, marked};
+use super::states::{MappedState, StatusValues, is_hold, marked};
 use super::{field, identity, payment_table};
 use mapping::Source;
 
@@ -17,13 +17,13 @@ use mapping::Source;
 const SHARED_ORDERS: i64 = 3;
 
 /// The words of a mapping for the states, in the order they are written.
-pub const STATES: &[(State, &str)] = &[
-    (State::Created, "created"),
-    (State::Open, "open"),
-    (State::Unknown, "unknown"),
-    (State::Succeeded, "succeeded"),
-    (State::Refunded, "refunded"),
-    (State::Failed, "failed"),
+pub const STATES: &[(MappedState, &str)] = &[
+    (MappedState::Created, "created"),
+    (MappedState::Open, "open"),
+    (MappedState::Unknown, "unknown"),
+    (MappedState::Succeeded, "succeeded"),
+    (MappedState::Refunded, "refunded"),
+    (MappedState::Failed, "failed"),
 ];
 
 pub fn find(tables: &[Table], chosen: Option<&str>) -> Option<Relation> {
@@ -205,7 +205,7 @@ fn zone(created: &Column) -> Option<String> {
 
 /// The states by the words of the status column.
 fn put_words(relation: &mut Relation, status: &Column) {
-    let words = Words::from_column(status);
+    let words = StatusValues::from_column(status);
     relation.unnamed = words.unnamed();
     for (state, name) in STATES {
         let mine = words.in_states(&[*state]);
@@ -230,7 +230,11 @@ fn keep_authorisations_open(relation: &mut Relation) {
 
 /// Without a status column the states are times that are set, such as `captured_at`, or flags such as `success`.
 fn put_conditions(relation: &mut Relation, table: &Table) {
-    let ends = [State::Succeeded, State::Refunded, State::Failed];
+    let ends = [
+        MappedState::Succeeded,
+        MappedState::Refunded,
+        MappedState::Failed,
+    ];
     let mut open = Vec::new();
     for (state, name) in STATES.iter().filter(|(state, _)| ends.contains(state)) {
         let mut marks = table

@@ -62,8 +62,8 @@ impl Field for Table {
 
 impl Outline {
     fn promise(&self) -> i32 {
-        let mut said = senses(&self.name);
-        said.extend(
+        let mut reported = senses(&self.name);
+        reported.extend(
             self.comment
                 .as_deref()
                 .map(comment_senses)
@@ -74,7 +74,7 @@ impl Outline {
             .iter()
             .flat_map(|column| senses(column))
             .collect();
-        weigh(PROMISES, &said)
+        weigh(PROMISES, &reported)
             .saturating_mul(2)
             .saturating_add(weigh(PROMISES, &columns))
     }

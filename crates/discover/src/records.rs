@@ -8,7 +8,7 @@ use super::names::{senses, weigh};
 use super::proposal::Relation;
 use super::recovery;
 use super::roles;
-use super::states::{State, Words};
+use super::states::{MappedState, StatusValues};
 use mapping::Source;
 
 /// What the words of a table's name or comment weigh.
@@ -223,18 +223,26 @@ enum Ends {
 }
 
 fn put_words(relation: &mut Relation, status: &Column, ends: Ends) {
-    let words = Words::from_column(status);
+    let words = StatusValues::from_column(status);
     let final_ones = match ends {
-        Ends::All => &[State::Succeeded, State::Refunded, State::Failed][..],
-        Ends::Succeeded => &[State::Succeeded],
+        Ends::All => &[
+            MappedState::Succeeded,
+            MappedState::Refunded,
+            MappedState::Failed,
+        ][..],
+        Ends::Succeeded => &[MappedState::Succeeded],
     };
     relation.unnamed = words.unnamed();
     let failed = if ends == Ends::All {
         Vec::new()
     } else {
-        words.in_states(&[State::Refunded, State::Failed])
+        words.in_states(&[MappedState::Refunded, MappedState::Failed])
     };
-    let in_progress = words.in_states(&[State::Created, State::Open, State::Unknown]);
+    let in_progress = words.in_states(&[
+        MappedState::Created,
+        MappedState::Open,
+        MappedState::Unknown,
+    ]);
     for (name, mine) in [
         ("in_progress", in_progress),
         ("done", words.in_states(final_ones)),

@@ -4,7 +4,7 @@
 
 use chrono::TimeDelta;
 
-use super::catalogue::{Kind, Responses, Seen, Table};
+use super::catalogue::{Kind, ObservedValue, Responses, Table};
 use super::proposal::Relation;
 use mapping::statement::Checked;
 use monitor::store_error::StoreError;
@@ -169,7 +169,7 @@ pub(super) fn part(table: &Table) -> String {
 }
 
 /// A word whose rows are all young, in a table with old ones, is one that rows leave again.
-fn seen(words: &[Word]) -> Vec<Seen> {
+fn seen(words: &[Word]) -> Vec<ObservedValue> {
     let first = words.iter().filter_map(|word| word.oldest).min();
     let last = words.iter().filter_map(|word| word.newest).max();
     let passes = |word: &Word| {
@@ -181,7 +181,7 @@ fn seen(words: &[Word]) -> Vec<Seen> {
     };
     words
         .iter()
-        .map(|word| Seen {
+        .map(|word| ObservedValue {
             word: word.word.clone(),
             passes: passes(word),
             responses: match (word.all_answered, word.any_answered) {

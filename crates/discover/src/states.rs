@@ -6,7 +6,7 @@ use super::names::words;
 
 /// The states of a payment in a mapping.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, PartialOrd, Ord)]
-pub enum State {
+pub enum MappedState {
     Created,
     Open,
     Unknown,
@@ -17,7 +17,7 @@ pub enum State {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum Meaning {
-    Is(State),
+    Is(MappedState),
     /// Money is held: paid when nothing later exists, else on its way.
     Held,
     /// Given back, or never taken when the best state is a hold.
@@ -29,16 +29,16 @@ use Meaning::{Held, Is, Reversed};
 /// The first line that has a word of the status decides: `payment_failed` failed, `awaiting_payment` is open.
 const MEANINGS: &[(Meaning, &str)] = &[
     (
-        Is(State::Unknown),
+        Is(MappedState::Unknown),
         "timeout timedout unknown indeterminate uncertain ambiguous doubt indoubt inconclusive reconciling reconciliation unconfirmed unresolved desconocido unbekannt inconnu",
     ),
     (
-        Is(State::Refunded),
+        Is(MappedState::Refunded),
         "refund* reembols* erstattet rimborsat* rembours* estornad* devuelt* chargeback* chargedback dikembalikan iade",
     ),
     (Reversed, "reversed reversal reverse revertid*"),
     (
-        Is(State::Failed),
+        Is(MappedState::Failed),
         "fail* error errored erred declin* reject* cancel* void* expir* abort* bounc* denied refus* \
          deny blocked unsuccessful exhausted dead deadletter compensated rolledback superseded terminated lapsed \
          return* abandon* invalid uncollectible insufficient fallid* rechazad* anulad* vencid* fehlgeschlagen \
@@ -47,7 +47,7 @@ const MEANINGS: &[(Meaning, &str)] = &[
          anulowan* ko nok",
     ),
     (
-        Is(State::Open),
+        Is(MappedState::Open),
         "pending process processing progress wait* await* requir* need* submit* sending flight transit queue* run* start* \
          input incomplete due overdue challenge uncaptured attempted enqueued inflight inprogress compensating \
          broadcast* unpaid unsettled open initiat* ready schedul* paus* hold review retry* retri* locked busy working \
@@ -57,7 +57,7 @@ const MEANINGS: &[(Meaning, &str)] = &[
          isleniyor oczekuj* przetwarz* abiert* aberto ouvert* aperto",
     ),
     (
-        Is(State::Created),
+        Is(MappedState::Created),
         "new created creat* draft* request* registered init initial initiali* checkout nuevo creado neu erstellt entwurf nouveau cree baru dibuat novo criado nieuw",
     ),
     (
@@ -65,7 +65,7 @@ const MEANINGS: &[(Meaning, &str)] = &[
         "funded verified authori* approv* accepted sent held reserved preauth* autoriz* autoris* genehmigt aprob* aprovad*",
     ),
     (
-        Is(State::Succeeded),
+        Is(MappedState::Succeeded),
         "success* succeed* released paid complet* captur* settl* confirm* done finish* ok posted charged collected cleared \
          executed processed transferred disbursed fulfilled credited won deposited delivered shipped reconciled pagad* pago paga pagat* \
          exitos* exito bezahlt erledigt fertig abgeschlossen berhasil sukses selesai lunas dibayar reussi* paye payee \
@@ -92,17 +92,17 @@ const RUNNING_STEPS: &[&str] = &[
 
 /// The words a status column may hold, with the state of each, and whether that is sure.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Words {
-    states: Vec<(String, Option<State>)>,
+pub struct StatusValues {
+    states: Vec<(String, Option<MappedState>)>,
     pub certainty: Certainty,
 }
 
-impl Words {
+impl StatusValues {
     pub fn from_column(column: &Column) -> Self {
         if column.kind() == Kind::Bool {
             let states = vec![
-                ("false".to_owned(), Some(State::Open)),
-                ("true".to_owned(), Some(State::Succeeded)),
+                ("false".to_owned(), Some(MappedState::Open)),
+                ("true".to_owned(), Some(MappedState::Succeeded)),
             ];
             return Self {
                 states,
@@ -110,11 +110,11 @@ impl Words {
             };
         }
         let explained = column.explained_words();
-        let mut said = column.words();
-        if said.is_empty() {
-            said = explained.iter().map(|(word, _)| word.clone()).collect();
+        let mut reported = column.words();
+        if reported.is_empty() {
+            reported = explained.iter().map(|(word, _)| word.clone()).collect();
         }
-        if said.is_empty() {
+        if reported.is_empty() {
             return Self {
                 states: column
                     .default_word()
@@ -124,7 +124,7 @@ impl Words {
             };
         }
         if explained.is_empty() {
-            said = column.words_with_default();
+            reported = column.words_with_default();
         }
         let meaning = |word: &String| {
             explained
@@ -132,12 +132,12 @@ impl Words {
                 .find(|(known, _)| known == word)
                 .map_or_else(|| word.clone(), |(_, means)| means.clone())
         };
-        let means: Vec<String> = said.iter().map(meaning).collect();
+        let means: Vec<String> = reported.iter().map(meaning).collect();
         let mut states = states(&means);
         // Whatever it is called, a record's status means finished if all its rows have a response to replay.
-        for (word, state) in said.iter().zip(&mut states) {
+        for (word, state) in reported.iter().zip(&mut states) {
             if state.is_none() && column.responses(word) == Responses::Always {
-                *state = Some(State::Succeeded);
+                *state = Some(MappedState::Succeeded);
             }
         }
         // A word that could be anything may belong to any of the states.
@@ -148,11 +148,11 @@ impl Words {
                 .iter()
                 .any(|seen| seen.passes && seen.word == *word)
         };
-        let or_open = |(word, state): (String, Option<State>)| {
-            let state = state.or_else(|| passing(&word).then_some(State::Open));
+        let or_open = |(word, state): (String, Option<MappedState>)| {
+            let state = state.or_else(|| passing(&word).then_some(MappedState::Open));
             (word, state)
         };
-        let states = said.into_iter().zip(states).map(or_open).collect();
+        let states = reported.into_iter().zip(states).map(or_open).collect();
         Self { states, certainty }
     }
 
@@ -165,7 +165,7 @@ impl Words {
             .collect()
     }
 
-    pub fn in_states(&self, wanted: &[State]) -> Vec<String> {
+    pub fn in_states(&self, wanted: &[MappedState]) -> Vec<String> {
         let mine = self
             .states
             .iter()
@@ -175,7 +175,7 @@ impl Words {
 }
 
 /// What a status is usually made of when only the word of a new row is known. A word that never occurs does no harm.
-fn usual(default: &str) -> Vec<(String, Option<State>)> {
+fn usual(default: &str) -> Vec<(String, Option<MappedState>)> {
     let like_default = |word: &str| {
         if default == default.to_uppercase() {
             word.to_uppercase()
@@ -184,13 +184,13 @@ fn usual(default: &str) -> Vec<(String, Option<State>)> {
         }
     };
     let state = states(&[default.to_owned()]).into_iter().flatten().next();
-    let Some(state @ (State::Created | State::Open)) = state else {
+    let Some(state @ (MappedState::Created | MappedState::Open)) = state else {
         return Vec::new();
     };
     let more = [
-        ("processing", State::Open),
-        ("completed", State::Succeeded),
-        ("failed", State::Failed),
+        ("processing", MappedState::Open),
+        ("completed", MappedState::Succeeded),
+        ("failed", MappedState::Failed),
     ];
     let more = more
         .map(|(word, state)| (like_default(word), state))
@@ -201,25 +201,25 @@ fn usual(default: &str) -> Vec<(String, Option<State>)> {
 }
 
 /// The state of each word, in the order given; `None`: it could be anything.
-pub fn states(status_words: &[String]) -> Vec<Option<State>> {
+pub fn states(status_words: &[String]) -> Vec<Option<MappedState>> {
     let meanings: Vec<Option<Meaning>> = status_words.iter().map(|word| meaning(word)).collect();
-    let has_end = meanings.contains(&Some(Is(State::Succeeded)));
+    let has_end = meanings.contains(&Some(Is(MappedState::Succeeded)));
     let state = |meaning: Option<Meaning>| match (meaning?, has_end) {
         (Is(state), _) => Some(state),
-        (Held, true) => Some(State::Open),
-        (Held, false) => Some(State::Succeeded),
-        (Reversed, true) => Some(State::Refunded),
-        (Reversed, false) => Some(State::Failed),
+        (Held, true) => Some(MappedState::Open),
+        (Held, false) => Some(MappedState::Succeeded),
+        (Reversed, true) => Some(MappedState::Refunded),
+        (Reversed, false) => Some(MappedState::Failed),
     };
     meanings.into_iter().map(state).collect()
 }
 
 /// The state that a time column such as `captured_at` marks.
-pub fn marked(name: &str) -> Option<State> {
+pub fn marked(name: &str) -> Option<MappedState> {
     match meaning(name)? {
         Is(state) => Some(state),
-        Held => Some(State::Open),
-        Reversed => Some(State::Refunded),
+        Held => Some(MappedState::Open),
+        Reversed => Some(MappedState::Refunded),
     }
 }
 
@@ -229,9 +229,10 @@ pub fn is_hold(status: &str) -> bool {
 }
 
 /// The meaning of a status that names a step and how far it has come, which none of its words has alone.
-fn meaning_of_step(said: &[String]) -> Option<Meaning> {
+fn meaning_of_step(reported: &[String]) -> Option<Meaning> {
     let has = |stems: &[&str]| {
-        said.iter()
+        reported
+            .iter()
             .any(|word| stems.iter().any(|stem| word.starts_with(stem)))
     };
     let is_under_way = has(&[
@@ -250,27 +251,27 @@ fn meaning_of_step(said: &[String]) -> Option<Meaning> {
     let is_not_refunded = has(&["refund"]) && (is_under_way || has_failed || has(&["refunding"]));
     let is_partly_captured = has(&["partial"]) && has(&["captured", "charged"]);
     if is_not_refunded || is_partly_captured {
-        Some(Is(State::Succeeded))
+        Some(Is(MappedState::Succeeded))
     } else if is_not_undone || may_be_retried || is_running {
-        Some(Is(State::Open))
+        Some(Is(MappedState::Open))
     } else if has(&["not"]) && has(&["started", "sent", "initiated", "submitted"]) {
-        Some(Is(State::Created))
+        Some(Is(MappedState::Created))
     } else {
         None
     }
 }
 
 fn meaning(status: &str) -> Option<Meaning> {
-    let mut said = words(status);
-    if let Some(meaning) = meaning_of_step(&said) {
+    let mut reported = words(status);
+    if let Some(meaning) = meaning_of_step(&reported) {
         return Some(meaning);
     }
-    said.push(said.concat());
+    reported.push(reported.concat());
     let has = |known: &str| match known.strip_suffix('*') {
-        Some(stem) => said.iter().any(|word| word.starts_with(stem)),
-        None => said.iter().any(|word| word == known),
+        Some(stem) => reported.iter().any(|word| word.starts_with(stem)),
+        None => reported.iter().any(|word| word == known),
     };
-    let negated = said
+    let negated = reported
         .iter()
         .any(|word| ["not", "no", "non", "nicht", "un"].contains(&word.as_str()));
     let found = MEANINGS
@@ -278,8 +279,8 @@ fn meaning(status: &str) -> Option<Meaning> {
         .find(|(_, words)| words.split_whitespace().any(has))
         .map(|(meaning, _)| *meaning);
     match (found, negated) {
-        (Some(Is(State::Succeeded)), true) => Some(Is(State::Open)),
-        (found @ Some(Is(State::Failed)), true) if has("retry*") => found,
+        (Some(Is(MappedState::Succeeded)), true) => Some(Is(MappedState::Open)),
+        (found @ Some(Is(MappedState::Failed)), true) if has("retry*") => found,
         (found, false) => found,
         (Some(_) | None, true) => None,
     }
@@ -287,21 +288,21 @@ fn meaning(status: &str) -> Option<Meaning> {
 
 #[cfg(test)]
 mod tests {
-    use super::State::{Created, Failed, Open, Refunded, Succeeded, Unknown};
+    use super::MappedState::{Created, Failed, Open, Refunded, Succeeded, Unknown};
     use super::*;
 
-    fn states_in(text: &str) -> Vec<Option<State>> {
+    fn states_in(text: &str) -> Vec<Option<MappedState>> {
         let words: Vec<String> = text.split(' ').map(str::to_owned).collect();
         states(&words)
     }
 
     #[test]
     fn the_word_that_decides_is_not_always_the_first() {
-        let said = states_in(
+        let reported = states_in(
             "NEW requires_payment_method payment_failed charged_back partially_refunded TIMED_OUT unpaid",
         );
         assert_eq!(
-            said,
+            reported,
             [Created, Open, Failed, Refunded, Refunded, Unknown, Open].map(Some)
         );
         assert_eq!(

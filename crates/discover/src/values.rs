@@ -88,7 +88,7 @@ impl Inspector<'_> {
         let statement = sample::statement("recent values", sql, 0);
         let read = self
             .store
-            .at_desk(ROWS, "reading recent rows", async |reading| {
+            .read_interactive(ROWS, "reading recent rows", async |reading| {
                 reading.ask::<Value>(&statement, &[]).await
             });
         not_seen(read.await).unwrap_or_default()

@@ -49,7 +49,7 @@ pub async fn ask_provider(
         attribute(store, &links, some).await;
     }
     let finish = |(query, mut evidence): (&Query, Evidence)| {
-        evidence.doubt_if_stored_id_is_unknown(query);
+        evidence.warn_if_stored_id_is_unknown(query);
         evidence.with_calibration(calibration.clone())
     };
     queries.iter().zip(answers).map(finish).collect()

@@ -160,7 +160,7 @@ impl Session {
         let (intent, evidence) = match storage {
             EvidenceStorage::Memory => {
                 let evidence = asking.await?;
-                let detail = Some(evidence.outcome.word().to_owned());
+                let detail = Some(evidence.outcome.as_str().to_owned());
                 return Ok((Outcome::Done { log: None, detail }, Some(evidence)));
             }
             EvidenceStorage::Database if asks_provider => (logging.await?, asking.await?),
@@ -190,7 +190,7 @@ pub fn stored_copy(after: &RecordFacts, made: &Evidence) -> Option<Evidence> {
         stored.id.is_some()
             && stored.operator == made.operator
             && apart.num_milliseconds() == 0
-            && stored.outcome.word() == made.outcome.word()
+            && stored.outcome.as_str() == made.outcome.as_str()
     };
     after.evidence.iter().find(same).cloned()
 }

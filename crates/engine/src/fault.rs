@@ -52,7 +52,7 @@ fn hook(moment: Moment, what: &str, about: &str) -> Option<BoxFuture<'static, ()
         .try_with(Arc::clone)
         .ok()
         .filter(|is_pausing| is_pausing.load(Ordering::SeqCst))?;
-    let message = format!("at {} {what} {about}", moment.word());
+    let message = format!("at {} {what} {about}", moment.as_str());
     Some(Box::pin(async move {
         match report(&message).await {
             Ok(Reply::Go) => {}

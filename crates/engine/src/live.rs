@@ -20,7 +20,7 @@ use feed::Published;
 pub use feed::{Feed, FeedWatcher, Subscription};
 use payments::ids::ProviderName;
 use payments::live::{
-    Backlog, Finding, FindingKey, Phase, Problem, Round, Scope, State, Step, Summary,
+    Backlog, Finding, FindingKey, Phase, Problem, ReconciliationState, Round, Scope, Step, Summary,
 };
 use payments::policy::Policy;
 use payments::time::{self, Instant, Seconds};
@@ -108,7 +108,7 @@ pub struct Reconciler {
     round_time: Duration,
     databases: Databases,
     storage: Storage,
-    state: State,
+    state: ReconciliationState,
     acknowledged: BTreeSet<FindingKey>,
     published: watch::Sender<Published>,
 }
@@ -136,7 +136,7 @@ impl Reconciler {
             cadence: setup.cadence,
             round_time: ROUND_TIME,
             databases,
-            state: State::new(&scope),
+            state: ReconciliationState::new(&scope),
             scope,
             acknowledged: BTreeSet::new(),
             published: watch::Sender::default(),
@@ -306,7 +306,7 @@ impl Reconciler {
     }
 
     /// Publishes what a round has found so far, so that a console need not wait for the oldest charges.
-    async fn show_progress(&mut self, state: &State, now: Instant) {
+    async fn show_progress(&mut self, state: &ReconciliationState, now: Instant) {
         if self.cadence == Cadence::Continuous && self.databases.problem().is_none() {
             self.state = state.clone();
             self.read_acknowledgements().await;

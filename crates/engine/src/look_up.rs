@@ -195,7 +195,7 @@ async fn ask_again(store: &PgStore, provider: &HttpProvider, all: Vec<InProgress
     let results = ask_provider(store, provider, &queries).await;
     for ((_, evidence), second) in repeated.iter_mut().zip(results) {
         if second.charges().is_empty() {
-            let why = format!("a second request gave: {}", second.outcome.word());
+            let why = format!("a second request gave: {}", second.outcome.as_str());
             mark_incomplete(evidence, &why);
         } else {
             **evidence = second;

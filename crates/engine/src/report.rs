@@ -112,8 +112,8 @@ pub async fn gather(
             .limits
             .push(format!("Deploys and other changes are not listed: {why}"));
     }
-    if let Err(doubt) = session.store.sees_all_rows().await {
-        report.problems.push(doubt.to_string());
+    if let Err(warning) = session.store.sees_all_rows().await {
+        report.problems.push(warning.to_string());
     }
     Ok(report)
 }
@@ -271,7 +271,7 @@ async fn add_refunds(
     )
     .await;
     let (_, triage) = inquiry.answer(&session.context);
-    for owed in triage.give_back() {
+    for owed in triage.to_refund() {
         if report
             .refunds
             .iter()
@@ -286,7 +286,7 @@ async fn add_refunds(
         }
     }
     let is_harmless = matches!(triage.verdict, Verdict::ChargedOnce | Verdict::TwoOrders);
-    if !is_harmless && triage.give_back().next().is_none() {
+    if !is_harmless && triage.to_refund().next().is_none() {
         report.problems.push(format!(
             "The order of {id} has several charges. Check it with unstuck triage."
         ));

@@ -8,7 +8,7 @@ use crate::look_up::{LookedUp, look_up_records};
 use crate::observer::{Depth, Observer};
 use guard::action::Request;
 use guard::log::Outcome;
-use guard::plan::{Armed, Refused, Words, draw};
+use guard::plan::{Armed, OperatorInput, Refused, draw};
 use guard::record_facts::RecordFacts;
 use guard::saved_plan::{Origin, Status, StepResult};
 use guard::server::ServerFacts;
@@ -134,7 +134,7 @@ impl Session {
     fn arm_look_up(&self, facts: &RecordFacts) -> Result<Armed, Refused> {
         let now = clock::now();
         let plan = draw(Request::LookUp, facts, &self.context, now)?;
-        plan.arm(facts, &Words::default(), &self.context, now)
+        plan.arm(facts, &OperatorInput::default(), &self.context, now)
     }
 
     /// Looks up several records together, and returns the results in the same order.

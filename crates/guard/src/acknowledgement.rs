@@ -1,7 +1,7 @@
 //! Acknowledges a finding. The finding no longer raises an alarm, and the audit log records who
 //! decided that and why. No payment changes.
 
-use super::plan::{Command, Refused, Words, hash_of, letters};
+use super::plan::{Command, OperatorInput, Refused, hash_of, letters};
 use super::server::ServerFacts;
 use payments::ids::RecordId;
 use payments::live::{Finding, FindingKey};
@@ -44,7 +44,7 @@ impl From<&Break> for Subject {
         Self {
             description: format!(
                 "{key} ({}{}): the report of {} has {}, and our database has {}",
-                mismatch.kind.word(),
+                mismatch.kind.as_str(),
                 charge.map(|id| format!(", {id}")).unwrap_or_default(),
                 mismatch.provider,
                 side(mismatch.theirs.as_ref()),
@@ -71,7 +71,7 @@ impl Acknowledgement {
 /// environment and the intent again.
 pub fn acknowledge(
     subject: &Subject,
-    words: &Words,
+    input: &OperatorInput,
     facts: &ServerFacts,
     context: &Context,
 ) -> Result<Acknowledgement, Refused> {
@@ -90,7 +90,7 @@ pub fn acknowledge(
         ));
     }
     let policy = &context.policy;
-    let given = letters(&words.reason);
+    let given = letters(&input.reason);
     if given < policy.reason_min.max(1) {
         return Err(Refused::new(
             format!(
@@ -100,7 +100,7 @@ pub fn acknowledge(
             "Explain why this needs no further action.",
         ));
     }
-    if !policy.ticket_pattern.accepts(words.ticket.trim()) {
+    if !policy.ticket_pattern.accepts(input.ticket.trim()) {
         return Err(Refused::new(
             "The ticket is not a valid incident or ticket id.",
             "Enter an id such as INC-2291.",
@@ -110,9 +110,9 @@ pub fn acknowledge(
     let note = subject.description.chars().take(LONGEST_DESCRIPTION);
     let order = Command {
         plan_hash: hash_of(&["acknowledge", subject.key.as_str()]),
-        ticket: words.ticket.trim().to_owned(),
+        ticket: input.ticket.trim().to_owned(),
         note: Some(note.collect()),
-        ..Command::new("acknowledge", &id, &words.reason, context)
+        ..Command::new("acknowledge", &id, &input.reason, context)
     };
     Ok(Acknowledgement { order })
 }

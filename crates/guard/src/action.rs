@@ -36,7 +36,8 @@ pub enum Request {
     Withdraw,
     Note,
     /// Assign an owner and put the record on the list of escalated records.
-    HandOver,
+    #[serde(rename = "hand_over")]
+    Escalate,
 }
 
 impl Request {
@@ -45,20 +46,20 @@ impl Request {
 
     /// The verb in menus and dialog titles.
     pub fn title(self) -> &'static str {
-        self.words().0
+        self.labels().0
     }
 
     /// Returns the description that the menu shows beside the title.
     pub fn does(self) -> &'static str {
-        self.words().1
+        self.labels().1
     }
 
     /// Returns the database function that the action needs.
     pub fn function(self) -> Option<&'static str> {
-        self.words().2
+        self.labels().2
     }
 
-    fn words(self) -> (&'static str, &'static str, Option<&'static str>) {
+    fn labels(self) -> (&'static str, &'static str, Option<&'static str>) {
         match self {
             Self::LookUp => (
                 "Provider look-up",
@@ -86,7 +87,7 @@ impl Request {
                 "visible to everyone on this record.",
                 Some("do_note"),
             ),
-            Self::HandOver => (
+            Self::Escalate => (
                 "Escalate to a person",
                 "sets an owner; sends nothing to the provider.",
                 Some("do_hand_over"),
@@ -153,7 +154,9 @@ pub enum Change {
         terms: KeyTerms,
     },
     /// Let the service's recoverer retry, which may charge with the same provider key.
-    HandBack {
+    #[serde(rename = "hand_back")]
+    #[strum(serialize = "hand_back")]
+    LetRetry {
         /// The stored proof that nothing was charged yet.
         proof: Proof,
         payment: Option<PaymentId>,
@@ -170,7 +173,9 @@ pub enum Change {
     /// Append a note to the audit log.
     Note,
     /// Append an owner and a note. The record is listed as escalated until someone claims it.
-    HandOver,
+    #[serde(rename = "hand_over")]
+    #[strum(serialize = "hand_over")]
+    Escalate,
 }
 
 /// The payment and amount that a change decides about, and the evidence for it.
@@ -209,7 +214,7 @@ impl Change {
         )
     }
 
-    pub fn word(&self) -> &'static str {
+    pub fn as_str(&self) -> &'static str {
         self.into()
     }
 
@@ -248,7 +253,7 @@ impl Change {
                 money,
                 terms,
             }
-            | Self::HandBack {
+            | Self::LetRetry {
                 proof,
                 payment,
                 money,
@@ -263,7 +268,7 @@ impl Change {
             | Self::Release
             | Self::Withdraw { .. }
             | Self::Note
-            | Self::HandOver => None,
+            | Self::Escalate => None,
         }
     }
 
@@ -278,7 +283,7 @@ impl Change {
 
     pub fn second_person(&self) -> SecondPerson {
         match self {
-            Self::HandBack { .. } => SecondPerson::Always("This may charge the customer"),
+            Self::LetRetry { .. } => SecondPerson::Always("This may charge the customer"),
             Self::Reverse { .. } | Self::NotCharged { .. } => {
                 SecondPerson::Always("This fails a payment that the provider did not decline")
             }
@@ -288,7 +293,7 @@ impl Change {
             | Self::Release
             | Self::Withdraw { .. }
             | Self::Note
-            | Self::HandOver => SecondPerson::Never,
+            | Self::Escalate => SecondPerson::Never,
         }
     }
 
@@ -297,12 +302,12 @@ impl Change {
         match self {
             Self::LookUp => ConfirmLevel::PlanLine,
             // Withdrawing can only prevent a charge, so it has to be quick.
-            Self::Note | Self::HandOver | Self::Withdraw { .. } => ConfirmLevel::Reason,
+            Self::Note | Self::Escalate | Self::Withdraw { .. } => ConfirmLevel::Reason,
             Self::Adopt { .. }
             | Self::Fail { .. }
             | Self::Reverse { .. }
             | Self::NotCharged { .. }
-            | Self::HandBack { .. }
+            | Self::LetRetry { .. }
             | Self::Hold { .. }
             | Self::Release => ConfirmLevel::Phrase,
         }
@@ -353,7 +358,7 @@ impl Change {
                 money,
                 terms,
             }
-            | Self::HandBack {
+            | Self::LetRetry {
                 proof: _,
                 payment,
                 money,
@@ -369,7 +374,7 @@ impl Change {
             }
             Self::Hold { length } => vec![length.0.to_string()],
             Self::Withdraw { resume } => vec![resume.to_string()],
-            Self::LookUp | Self::Release | Self::Note | Self::HandOver => vec![],
+            Self::LookUp | Self::Release | Self::Note | Self::Escalate => vec![],
         }
     }
 }
@@ -392,7 +397,7 @@ fn names(step: &Step) -> (&'static str, &'static str) {
         Step::FinishAsFailed { .. } => ("mark as failed", "fail"),
         Step::FinishAsReversed { .. } => ("mark as reversed", "reversed"),
         Step::FinishAsNotCharged => ("mark as not charged", "not charged"),
-        Step::HandBack => ("let the service retry (may charge)", "retry"),
+        Step::LetRetry => ("let the service retry (may charge)", "retry"),
         Step::LookUpFirst { .. } => ("look up first", "lookup"),
         Step::Wait { .. } => ("wait", "wait"),
         Step::NothingToDo => ("nothing to do", "-"),
@@ -406,6 +411,6 @@ pub fn resume_title(step: &Step) -> &'static str {
 }
 
 /// The short word for the NEXT column.
-pub fn next_word(step: &Step) -> &'static str {
+pub fn next_step_label(step: &Step) -> &'static str {
     names(step).1
 }

@@ -6,19 +6,19 @@
 mod action;
 mod asked;
 mod decision;
-mod hand_back_result;
 mod intact;
 mod progress;
 pub mod request;
+mod retry_result;
 
 pub use action::{
-    ApprovalAction, approvable, approve, dispute, refuse, withdraw, withdraw_hand_back,
+    ApprovalAction, approvable, approve, dispute, refuse, withdraw, withdraw_retry_request,
 };
 pub(super) use asked::{act_until, answered, kept};
 pub use decision::{MOST_DECISIONS, WAITING_FOR_SERVICE, decision_result};
-pub use hand_back_result::{Line as CameOf, hand_back_result};
 pub use progress::{ApprovalProgress, newest_of};
 pub use request::{
     ApprovalRequest, ApprovalState, DecisionKind, Need, ResumeRequest, ResumeState, StoredPlan,
     approval_needed,
 };
+pub use retry_result::{Line as CameOf, retry_result};

@@ -58,7 +58,7 @@ pub enum Outcome {
 }
 
 impl Outcome {
-    pub fn word(&self) -> &'static str {
+    pub fn as_str(&self) -> &'static str {
         match self {
             Self::Done { .. } => "DONE",
             Self::Refused { .. } => "REFUSED",

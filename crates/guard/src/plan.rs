@@ -26,7 +26,7 @@ mod pending_command;
 mod phrase;
 
 pub use command::Command;
-pub(super) use draw::{change_for, order_part, said_of};
+pub(super) use draw::{change_for, describe_limits, order_part};
 pub use draw::{draw, step_for, step_of};
 pub use expect::{Expect, Wording};
 pub(super) use finishing::{finished, finished_uncharged};
@@ -58,7 +58,7 @@ pub struct Plan {
 
 /// The operator's input to a plan.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Words {
+pub struct OperatorInput {
     pub reason: String,
     pub ticket: String,
     pub phrase: String,
@@ -155,7 +155,7 @@ impl Plan {
         StoredPlan {
             hash: self.hash.clone(),
             hashed: self.hashed.clone(),
-            action: self.change.word().to_owned(),
+            action: self.change.as_str().to_owned(),
             change: self.change.clone(),
             record: self.record.clone(),
             promises: self.promises.clone(),
@@ -178,8 +178,8 @@ impl Plan {
     }
 
     /// Whether the reason (and ticket) would be accepted.
-    pub fn accepts_reason(&self, words: &Words, policy: &Policy) -> Result<(), Refused> {
-        let letters = letters(&words.reason);
+    pub fn accepts_reason(&self, input: &OperatorInput, policy: &Policy) -> Result<(), Refused> {
+        let letters = letters(&input.reason);
         if self.change.ladder() == ConfirmLevel::PlanLine {
             return Ok(());
         }
@@ -193,7 +193,7 @@ impl Plan {
             ));
         }
         if self.change.ladder() == ConfirmLevel::Phrase
-            && !policy.ticket_pattern.accepts(words.ticket.trim())
+            && !policy.ticket_pattern.accepts(input.ticket.trim())
         {
             return Err(Refused::new(
                 "The ticket is not a valid incident or ticket id.",

@@ -32,7 +32,8 @@ pub enum PlanLine {
     NoCharge {
         provider_ref: ProviderRef,
         /// The provider's report about it, with its time.
-        said: String,
+        #[serde(rename = "said")]
+        reported: String,
     },
     /// The payment ends in this state.
     PaymentEnds {
@@ -89,7 +90,8 @@ pub enum PlanLine {
     /// The payment ends as FAILED, with no charge.
     EndsUncharged,
     /// The service's recoverer may retry.
-    HandedBack {
+    #[serde(rename = "HandedBack")]
+    RetryRequested {
         /// The newest retry request or decision before this one.
         newest: Option<ResumeId>,
     },
@@ -141,8 +143,11 @@ impl PlanLine {
                     from.0.saturating_add(1)
                 )
             }
-            Self::NoCharge { provider_ref, said } => {
-                format!("NO new charge: {said} {provider_ref}")
+            Self::NoCharge {
+                provider_ref,
+                reported,
+            } => {
+                format!("NO new charge: {reported} {provider_ref}")
             }
             Self::PaymentEnds {
                 status,
@@ -166,7 +171,7 @@ impl PlanLine {
             }
             Self::RunCommand { command, .. } => format!(
                 "run your command once, for at most {}: {command}",
-                time::words(command.timeout)
+                time::format_duration(command.timeout)
             ),
             Self::RecordDone { code: None } => {
                 "record done: client retries stop getting 409".to_owned()
@@ -177,7 +182,7 @@ impl PlanLine {
             Self::HeldBy { holder, length } => {
                 format!(
                     "{holder} holds the lease for {}: no worker or retry takes it",
-                    time::words(*length)
+                    time::format_duration(*length)
                 )
             }
             Self::AdvisoryHold {
@@ -191,7 +196,7 @@ impl PlanLine {
                 };
                 format!(
                     "advisory hold by {holder} for {}: it keeps other operators away, but NOT your service's workers{remedy}",
-                    time::words(*length)
+                    time::format_duration(*length)
                 )
             }
             Self::LeaseFree => "free the lease: your service may take it again".to_owned(),
@@ -203,7 +208,7 @@ impl PlanLine {
             }
             Self::Written { what, .. } => format!("append the {what} to the audit log"),
             Self::EndsUncharged => "payment becomes FAILED: nothing was charged".to_owned(),
-            Self::HandedBack { .. } => {
+            Self::RetryRequested { .. } => {
                 "the service's recoverer looks up again and may CHARGE with the SAME provider key"
                     .to_owned()
             }
@@ -223,7 +228,7 @@ impl PlanLine {
             } => {
                 format!("withdraw {request}: it can no longer be approved")
             }
-            Self::Answered { request, state } => format!("{request} is {}", state.word()),
+            Self::Answered { request, state } => format!("{request} is {}", state.as_str()),
             Self::MayAct { asker, .. } => {
                 format!("{asker} may carry out the plan for a short time")
             }

@@ -5,7 +5,7 @@ use serde::{Deserialize, Serialize};
 use super::approval::request::{ApprovalRequest, ResumeRequest};
 use payments::answer::Answer;
 use payments::evidence::Evidence;
-use payments::evidence::told::Told;
+use payments::evidence::reported::ReportedChange;
 use payments::record::RecordDetail;
 use payments::time::Instant;
 use payments::timeline::TimelineEntry;
@@ -31,11 +31,11 @@ pub struct RecordFacts {
 
 impl RecordFacts {
     /// Returns the changes to its charges that events and settlement reports show.
-    pub fn told(&self) -> Vec<Told> {
+    pub fn reported(&self) -> Vec<ReportedChange> {
         self.timeline
             .value()
             .map(Vec::as_slice)
-            .map(Told::in_timeline)
+            .map(ReportedChange::in_timeline)
             .unwrap_or_default()
     }
 
@@ -47,7 +47,7 @@ impl RecordFacts {
     }
 
     /// Returns its newest open retry request or decision.
-    pub fn handed_back(&self) -> Option<&ResumeRequest> {
+    pub fn requested_retry(&self) -> Option<&ResumeRequest> {
         self.resumes
             .iter()
             .filter(|resume| resume.state.is_open())

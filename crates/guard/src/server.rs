@@ -41,7 +41,8 @@ pub struct ServerFacts {
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DisabledQuery {
     /// The name of the query, such as `get_stuck`.
-    pub question: String,
+    #[serde(rename = "question")]
+    pub query: String,
     pub why: String,
     pub lack: DisabledReason,
 }

@@ -80,7 +80,7 @@ pub struct Insert {
 }
 
 impl Step {
-    pub fn word(self) -> &'static str {
+    pub fn as_str(self) -> &'static str {
         self.into()
     }
 }

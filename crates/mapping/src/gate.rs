@@ -165,7 +165,7 @@ fn joined(form: Form, tokens: &[TokenWithSpan]) -> Result<String, Refused> {
         } else if let Some((_, name, kind)) = parameter(form, &token.token) {
             // With its type, a parameter means the same whether or not a value is bound to it.
             format!("{name}::{kind} ")
-        } else if let Some(why) = doubt(form, &token.token, &unquoted) {
+        } else if let Some(why) = warning(form, &token.token, &unquoted) {
             return wrong(why);
         } else {
             token.token.to_string()
@@ -186,7 +186,7 @@ fn joined(form: Form, tokens: &[TokenWithSpan]) -> Result<String, Refused> {
 }
 
 /// Why a word may mean more than it shows, or does not belong here; `before` is what stands before it.
-fn doubt(form: Form, token: &Token, before: &str) -> Option<String> {
+fn warning(form: Form, token: &Token, before: &str) -> Option<String> {
     if let (Form::Query, Token::Placeholder(name)) = (form, token) {
         let is_parameter = matches!(name.as_bytes(), [b'$', b'1'..=b'9']);
         return (!is_parameter).then(|| format!("a query has no parameter {token}"));
@@ -301,13 +301,13 @@ fn parse(form: Form, tokens: Vec<TokenWithSpan>) -> Result<(), Refused> {
             "this SQL is too deeply nested. Put it in a view, and use the view's name",
         )),
         Err(error) => {
-            let said = error.to_string();
-            let said = said
+            let message = error.to_string();
+            let message = message
                 .trim_start_matches("sql parser error: ")
                 .split(" at Line")
                 .next()
                 .unwrap_or_default();
-            Err(refused(at.span.start, format!("{said}. Write {wanted}")))
+            Err(refused(at.span.start, format!("{message}. Write {wanted}")))
         }
     }
 }

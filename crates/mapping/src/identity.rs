@@ -18,7 +18,7 @@ impl Mapping {
             (Some(mapping), KeyFormat::V2) => {
                 let tables = mapping.tables.iter();
                 let by_name: BTreeMap<&str, &Table> = tables
-                    .map(|(relation, table)| (relation.word(), table))
+                    .map(|(relation, table)| (relation.as_str(), table))
                     .collect();
                 key_text(by_name.into_iter().map(table_v2))
             }
@@ -52,7 +52,7 @@ fn table_v1((relation, table): (&Relation, &Table)) -> String {
         let first = letters.next().map(|first| first.to_ascii_uppercase());
         first.into_iter().chain(letters).collect::<String>()
     };
-    let name: String = relation.word().split('_').map(capitalise).collect();
+    let name: String = relation.as_str().split('_').map(capitalise).collect();
     let roles = join(table.roles.iter().map(|(role, Placed { source, line })| {
         let source = source_v1(source);
         format!("{role:?}: Placed {{ source: {source}, line: {line} }}")

@@ -18,9 +18,9 @@ mod indexes;
 pub mod install;
 pub mod library;
 mod link;
+pub mod named_query;
 pub mod own_rules;
 pub mod profile;
-pub mod question;
 mod relation;
 mod roles;
 mod schema;
@@ -165,14 +165,14 @@ pub enum Kind {
 
 impl Relation {
     /// The name in the configuration and in SQL.
-    pub fn word(self) -> &'static str {
+    pub fn as_str(self) -> &'static str {
         self.into()
     }
 
     pub fn words() -> Vec<&'static str> {
         Self::VARIANTS
             .iter()
-            .map(|relation| relation.word())
+            .map(|relation| relation.as_str())
             .collect()
     }
 }
@@ -227,7 +227,7 @@ impl Table {
 
     /// The value of a role of the kind [`Kind::Duration`].
     fn duration(&self, role: &str) -> Option<Seconds> {
-        declared::length(self.column(role)?).ok()
+        declared::parse_duration(self.column(role)?).ok()
     }
 
     fn has_lease(&self) -> bool {
@@ -267,7 +267,7 @@ impl Mapping {
     }
 
     /// Rows with a status that nobody named may be stuck, and no signal counts them.
-    pub fn doubts(&self) -> impl Iterator<Item = DataWarning> {
+    pub fn warnings(&self) -> impl Iterator<Item = DataWarning> {
         self.tables.values().filter_map(|table| {
             let Placed { source, line } = table
                 .roles
@@ -310,6 +310,6 @@ impl Mapping {
 
     /// The name of a relation's section, as messages give it.
     fn section(&self, relation: Relation) -> String {
-        format!("[schemas.{}.tables.{}]", self.name, relation.word())
+        format!("[schemas.{}.tables.{}]", self.name, relation.as_str())
     }
 }

@@ -49,12 +49,12 @@ mod tests {
     use std::collections::BTreeSet;
 
     use super::*;
-    use crate::question::Question;
+    use crate::named_query::NamedQuery;
 
     #[test]
-    fn every_question_has_its_file_and_every_file_is_used() {
-        let known: BTreeSet<String> = Question::all()
-            .map(|one| format!("questions/{}.sql", one.word()))
+    fn every_query_has_its_file_and_every_file_is_used() {
+        let known: BTreeSet<String> = NamedQuery::all()
+            .map(|one| format!("questions/{}.sql", one.as_str()))
             .collect();
         let files = FILES
             .iter()

@@ -6,8 +6,8 @@ pub(crate) mod header;
 use std::collections::BTreeMap;
 
 use super::library;
+use super::named_query::NamedQuery;
 use super::own_rules::Replacement;
-use super::question::Question;
 use super::statement::Checked;
 use crate::{Relation, Schema};
 use monitor::snapshot::Signal;
@@ -126,7 +126,7 @@ pub struct Profile {
     pub signals_off: BTreeMap<Signal, String>,
     /// The statement of every query, or why it cannot run. `CannotAnswer` means that it is turned
     /// off.
-    pub questions: BTreeMap<Question, Result<Checked, StoreError>>,
+    pub queries: BTreeMap<NamedQuery, Result<Checked, StoreError>>,
     /// What became of each file of `--queries`.
     pub replacements: Vec<Replacement>,
 }
@@ -160,13 +160,13 @@ impl Profile {
                 Err(why) => rules_off.push((rule, why)),
             }
         }
-        let statement =
-            |question: Question| match fill(&format!("questions/{}.sql", question.word())) {
-                Ok(_) if installed < question.needs() => Err(StoreError::CannotAnswer {
-                    why: installed.lack().to_owned(),
-                }),
-                filled => filled.map_err(|why| StoreError::CannotAnswer { why }),
-            };
+        let statement = |query: NamedQuery| match fill(&format!("questions/{}.sql", query.as_str()))
+        {
+            Ok(_) if installed < query.needs() => Err(StoreError::CannotAnswer {
+                why: installed.lack().to_owned(),
+            }),
+            filled => filled.map_err(|why| StoreError::CannotAnswer { why }),
+        };
         Self {
             name: String::new(),
             tables: Vec::new(),
@@ -178,8 +178,8 @@ impl Profile {
             application: None,
             signals_off: BTreeMap::new(),
             replacements: Vec::new(),
-            questions: Question::all()
-                .map(|question| (question, statement(question)))
+            queries: NamedQuery::all()
+                .map(|query| (query, statement(query)))
                 .collect(),
         }
     }
@@ -210,13 +210,13 @@ impl Profile {
     }
 
     /// The query that answers, or the reason why there is none.
-    pub fn question(&self, question: Question) -> Result<&Checked, StoreError> {
+    pub fn query(&self, query: NamedQuery) -> Result<&Checked, StoreError> {
         let none = || StoreError::CannotAnswer {
             why: "similar cases cannot be searched for until the cause of this case is known"
                 .to_owned(),
         };
-        self.questions
-            .get(&question)
+        self.queries
+            .get(&query)
             .ok_or_else(none)?
             .as_ref()
             .map_err(Clone::clone)

@@ -35,7 +35,7 @@ const NO_TIME: &str = "NULL::timestamptz";
 
 /// The name of a relation's WITH entry. No table has such a name: the entry would hide it from a mapping's own SQL.
 pub(super) fn entry_name(relation: Relation) -> String {
-    format!("unstuck_{}", relation.word())
+    format!("unstuck_{}", relation.as_str())
 }
 
 /// One relation of a schema.

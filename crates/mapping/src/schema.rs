@@ -178,7 +178,7 @@ impl Schema {
             .filter(|_| finish::application(&self.mapping).is_none())
             .filter(|step| finish::statements(self, *step).is_empty());
         let described = off.map(|step| {
-            let section = format!("[schemas.{}.finish.{}]", self.mapping.name, step.word());
+            let section = format!("[schemas.{}.finish.{}]", self.mapping.name, step.as_str());
             let why = match self.writes_off() {
                 Some(why) => why.to_owned(),
                 None if step == Step::Hold => {
@@ -192,7 +192,7 @@ impl Schema {
                      add {section}"
                 ),
             };
-            (format!("finish.{}", step.word()), why)
+            (format!("finish.{}", step.as_str()), why)
         });
         described.collect()
     }

@@ -53,7 +53,7 @@ impl<'s> Templates<'s> {
         for relation in Relation::VARIANTS {
             for keyword in ["FROM", "JOIN"] {
                 kept = kept.replace(
-                    &format!("{keyword} {} ", relation.word()),
+                    &format!("{keyword} {} ", relation.as_str()),
                     &format!("{keyword} {} ", entry_name(*relation)),
                 );
             }

@@ -50,7 +50,7 @@ pub(super) async fn vetted(
                     | Source::Parts(_) => None,
                 });
         for (form, role, line, text) in from.into_iter().chain(conditions) {
-            let section = format!("[schemas.{}.tables.{}]", mapping.name, relation.word());
+            let section = format!("[schemas.{}.tables.{}]", mapping.name, relation.as_str());
             let place = format!("{}:{line}: {role} in {section}", mapping.file);
             let passed = gate::read(form, text)
                 .map_err(|refused| wrong(&place, refused.at, &refused.why))?;

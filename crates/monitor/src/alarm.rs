@@ -166,7 +166,7 @@ pub fn level_of(counted: &SignalCount, normals: &Normals) -> Level {
     }
     match counted.signal {
         Signal::Unknown | Signal::Stuck => Level::Critical,
-        Signal::Pending | Signal::Outbox | Signal::Webhooks | Signal::HandedOver => Level::Caution,
+        Signal::Pending | Signal::Outbox | Signal::Webhooks | Signal::Escalated => Level::Caution,
         // An open transaction is normal; it is shown as a cause, not raised as an alarm.
         Signal::Xmin => Level::Ok,
     }
@@ -280,7 +280,7 @@ fn signal_alarm(counted: &SignalCount, n: &str, normals: &Normals) -> Option<Ala
             "",
             "Check the webhook worker.",
         ),
-        Signal::HandedOver => (
+        Signal::Escalated => (
             format!("{n} record{s} escalated and not yet claimed"),
             "",
             "Tab 8 shows who escalated which record.",

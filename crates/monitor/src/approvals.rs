@@ -7,7 +7,7 @@ use crate::snapshot::Snapshot;
 use guard::approval::{ApprovalRequest, ApprovalState, ResumeRequest};
 use guard::saved_plan::PlanId;
 use payments::policy::Context;
-use payments::time::{Instant, age, words};
+use payments::time::{Instant, age, format_duration};
 
 /// Returns the requests that wait for an approver, oldest first, or `None` if the query failed.
 pub fn waiting(snapshot: &Snapshot) -> Option<Vec<&ApprovalRequest>> {
@@ -45,7 +45,7 @@ pub fn waiting_sentence(snapshot: &Snapshot, now: Instant) -> Option<String> {
     };
     Some(format!(
         "{count} for approval (oldest {})",
-        words(age(oldest, now))
+        format_duration(age(oldest, now))
     ))
 }
 

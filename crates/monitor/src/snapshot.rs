@@ -48,7 +48,9 @@ pub enum Signal {
     /// Provider events that were received but not applied.
     Webhooks,
     /// Records that were escalated to a person, but that nobody has claimed yet.
-    HandedOver,
+    #[serde(rename = "handed_over")]
+    #[strum(serialize = "handed_over")]
+    Escalated,
     /// The oldest open database transaction. A long-running transaction can explain slow polls.
     Xmin,
 }
@@ -61,7 +63,7 @@ impl Signal {
         Self::Pending,
         Self::Outbox,
         Self::Webhooks,
-        Self::HandedOver,
+        Self::Escalated,
         Self::Xmin,
     ];
 
@@ -77,7 +79,7 @@ impl Signal {
             Self::Pending => "Payments pending too long",
             Self::Outbox => "Outbox backlog",
             Self::Webhooks => "Webhook backlog",
-            Self::HandedOver => "Escalated, unclaimed",
+            Self::Escalated => "Escalated, unclaimed",
             Self::Xmin => "Oldest open transaction",
         }
     }
@@ -240,7 +242,8 @@ pub struct Snapshot {
     pub rules: Vec<RuleReport>,
     /// The most recent rows of the audit log, newest first.
     pub log: Answer<Vec<LogEntry>>,
-    pub handed_over: Answer<Vec<Escalation>>,
+    #[serde(rename = "handed_over")]
+    pub escalated: Answer<Vec<Escalation>>,
     /// The open and recent requests for approval, newest first.
     pub approvals: Answer<Vec<ApprovalRequest>>,
     /// The operators' decisions and retry requests that were sent to the payment service, newest
@@ -281,7 +284,7 @@ impl Snapshot {
             ),
             ("The recent changes", self.changes.unanswered()),
             ("The audit log", self.log.unanswered()),
-            ("The escalated records", self.handed_over.unanswered()),
+            ("The escalated records", self.escalated.unanswered()),
             ("The approval requests", self.approvals.unanswered()),
             ("The decisions for the service", self.resumes.unanswered()),
             ("The settlement reports", self.reconciliation.unanswered()),

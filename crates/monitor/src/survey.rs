@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use guard::action::next_word;
+use guard::action::next_step_label;
 use guard::plan::step_of;
 use guard::record_facts::RecordFacts;
 use payments::evidence::{Absence, ChargeOwner, Class, LookupOutcome, Observed};
@@ -13,7 +13,7 @@ use payments::money::Totals;
 use payments::payment::PaymentStatus;
 use payments::policy::Context;
 use payments::record::Record;
-use payments::recovery::{Step, given_back_whole};
+use payments::recovery::{Step, is_fully_refunded};
 use payments::terms::Orders;
 use payments::time::Instant;
 
@@ -82,7 +82,7 @@ impl Standing {
                 other.status == PaymentStatus::Succeeded && other.provider_ref.is_some()
             });
         let is_refunded =
-            own().all(|charge| charge.class == Class::Failed || given_back_whole(charge));
+            own().all(|charge| charge.class == Class::Failed || is_fully_refunded(charge));
         Some(if has_own(Class::Succeeded) && is_paid_otherwise {
             Self::ChargedAgain
         } else if has_own(Class::Succeeded) {
@@ -128,8 +128,8 @@ impl Surveyed {
             version: record.version.clone(),
             at: facts.newest_evidence()?.started_at,
             standing: Standing::of(facts)?,
-            next: next_word(&step).to_owned(),
-            is_finishable: is_final && facts.handed_back().is_none(),
+            next: next_step_label(&step).to_owned(),
+            is_finishable: is_final && facts.requested_retry().is_none(),
         })
     }
 }

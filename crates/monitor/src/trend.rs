@@ -50,7 +50,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_fall_is_told_from_its_peak() {
+    fn a_fall_is_reported_from_its_peak() {
         let at = |second| chrono::DateTime::from_timestamp(second, 0).unwrap();
         let mut history = History::default();
         for (second, value) in [(0, 0), (10, 6), (20, 6), (30, 1)] {

@@ -99,7 +99,7 @@ impl Instruction {
             Step::FinishAsFailed { .. }
             | Step::FinishAsReversed { .. }
             | Step::FinishAsNotCharged => Self::to_fail(detail),
-            Step::HandBack
+            Step::LetRetry
             | Step::LookUpFirst { .. }
             | Step::Wait { .. }
             | Step::NothingToDo

@@ -31,7 +31,7 @@ pub enum EnvironmentKind {
 
 impl EnvironmentKind {
     /// Returns the name that the configuration and the database use.
-    pub fn word(self) -> &'static str {
+    pub fn as_str(self) -> &'static str {
         self.into()
     }
 

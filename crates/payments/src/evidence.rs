@@ -14,7 +14,7 @@ use super::time::{self, Instant};
 mod attribution;
 mod details;
 mod owner;
-pub mod told;
+pub mod reported;
 
 pub use attribution::Named;
 pub use details::{
@@ -62,7 +62,7 @@ impl Class {
         }
     }
 
-    pub fn word(self) -> &'static str {
+    pub fn as_str(self) -> &'static str {
         match self {
             Self::Succeeded => "CAPTURED",
             Self::Authorised => "AUTHORISED ONLY",
@@ -185,10 +185,10 @@ pub enum LookupOutcome {
 
 impl LookupOutcome {
     /// Returns the label that is shown on screen and stored in the audit log.
-    pub fn word(&self) -> &'static str {
+    pub fn as_str(&self) -> &'static str {
         match self {
             Self::Found { .. } => match self.deciding_charges().as_slice() {
-                [one] => one.class.word(),
+                [one] => one.class.as_str(),
                 [] => "NOT FOUND",
                 [..] => "SEVERAL CHARGES",
             },
@@ -280,6 +280,6 @@ pub struct LookupStep {
 
 impl fmt::Display for Class {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        f.pad(self.word())
+        f.pad(self.as_str())
     }
 }

@@ -33,7 +33,7 @@ mod watched {
     }
 
     impl Moment {
-        pub fn word(self) -> &'static str {
+        pub fn as_str(self) -> &'static str {
             match self {
                 Self::Before => "before",
                 Self::UnderWay => "under-way",

@@ -1,6 +1,6 @@
 //! Live reconciliation compares a provider's charges with our payment rows, in both directions.
 //!
-//! [`State`] is the state machine, and holds everything that is saved between runs. A [`Round`] is
+//! [`ReconciliationState`] is the state machine, and holds everything that is saved between runs. A [`Round`] is
 //! one series of requests to the provider. It returns its next [`Step`], and the caller performs
 //! the IO and passes in the results. Nothing here does IO or reads a clock.
 
@@ -22,6 +22,6 @@ pub use key::{KeyFormat, key_text};
 pub use open_payments::{OpenPayments, SetAside};
 pub use round::{ListedCharge, Purpose, Round, Step, Stretch};
 pub use rows::{Matches, PaymentRow, RowGroup, RowMatch, RowState, Tie, is_offline};
-pub use state::{Backlog, MOST_TRACKED, Phase, Problem, Scope, State};
+pub use state::{Backlog, MOST_TRACKED, Phase, Problem, ReconciliationState, Scope};
 pub use summary::{Status, Summary, UnfinishedWindow, is_live_rule, rule_reports};
 pub use tracked::{ChargeId, GRACE};

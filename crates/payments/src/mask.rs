@@ -23,7 +23,7 @@ enum Kind {
 }
 
 impl Kind {
-    fn word(self) -> &'static str {
+    fn as_str(self) -> &'static str {
         match self {
             Self::Mail => "e-mail",
             Self::Card => "card",
@@ -115,7 +115,7 @@ impl Masks {
             let (word, number) = rest.split_once('>')?.0.rsplit_once(' ')?;
             let ours = [Kind::Mail, Kind::Card, Kind::Customer, Kind::Secret]
                 .iter()
-                .any(|kind| kind.word() == word);
+                .any(|kind| kind.as_str() == word);
             ours.then(|| number.parse::<usize>().ok()).flatten()
         });
         self.given.kept = numbers.chain([self.given.kept]).max().unwrap_or(0);
@@ -149,12 +149,12 @@ fn mask(given: &mut Given, kind: Kind, text: &str) -> String {
     let known = given.numbers.len();
     let named = (kind, text.to_owned());
     if !given.numbers.contains_key(&named) && known >= NUMBERED {
-        return format!("<{}>", kind.word());
+        return format!("<{}>", kind.as_str());
     }
     // All kinds share one sequence, so a number identifies one value in the recording.
     let next = given.kept.saturating_add(known).saturating_add(1);
     let number = given.numbers.entry(named).or_insert(next);
-    format!("<{} {number}>", kind.word())
+    format!("<{} {number}>", kind.as_str())
 }
 
 /// Whether any pattern could match. Most text in a snapshot is ids and times, which need no search.

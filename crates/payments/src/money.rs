@@ -75,7 +75,7 @@ impl Money {
     /// Converts an amount in major units, given as `unscaled` with `scale` decimal places. Returns
     /// `None` if it is not a whole number of minor units, or if ISO 4217 gives the currency no
     /// exponent.
-    pub fn from_whole(unscaled: i128, scale: u32, currency: impl AsRef<str>) -> Option<Self> {
+    pub fn from_major_units(unscaled: i128, scale: u32, currency: impl AsRef<str>) -> Option<Self> {
         let currency = Currency::new(currency);
         let shifted = unscaled.checked_mul(10_i128.checked_pow(currency.exponent()?)?)?;
         let divisor = 10_i128.checked_pow(scale)?;
@@ -88,11 +88,11 @@ impl Money {
     }
 
     /// Parses an amount in major units, such as `9999.99`.
-    pub fn from_whole_text(number: &str, currency: impl AsRef<str>) -> Option<Self> {
+    pub fn parse_major_units(number: &str, currency: impl AsRef<str>) -> Option<Self> {
         let (whole, fraction) = number.split_once('.').unwrap_or((number, ""));
         let fraction = fraction.trim_end_matches('0');
         let unscaled = [whole, fraction].concat().parse().ok()?;
-        Self::from_whole(unscaled, u32::try_from(fraction.len()).ok()?, currency)
+        Self::from_major_units(unscaled, u32::try_from(fraction.len()).ok()?, currency)
     }
 
     /// The sum of two amounts of the same currency.
@@ -252,7 +252,7 @@ impl fmt::Display for Totals {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         for (place, money) in self.iter().enumerate() {
             if place == 0 {
-                f.write_str(self.over.word())?;
+                f.write_str(self.over.as_str())?;
             } else {
                 f.write_str(" + ")?;
             }
@@ -293,7 +293,7 @@ impl Sum {
     }
 
     /// Returns the prefix that is printed before the amount.
-    fn word(self) -> &'static str {
+    fn as_str(self) -> &'static str {
         match self {
             Self::Whole => "",
             Self::AtLeast => "at least ",
@@ -348,7 +348,7 @@ impl fmt::Display for AtRisk {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match (self.money.is_empty(), self.unpriced) {
             (_, 0) => write!(f, "{}", self.money),
-            (true, count) => write!(f, "{}{count} of unknown amount", self.money.over.word()),
+            (true, count) => write!(f, "{}{count} of unknown amount", self.money.over.as_str()),
             (false, count) => write!(f, "{} and {count} of unknown amount", self.money),
         }
     }

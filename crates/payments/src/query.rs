@@ -32,13 +32,13 @@ pub struct Query {
 
 /// The time after its last change in which a payment may still have been sent, if the schema
 /// records neither leases nor calls.
-pub(crate) const UNTOLD: Seconds = Seconds(3_600);
+pub(crate) const DEFAULT_SEND_WINDOW: Seconds = Seconds(3_600);
 
 impl Query {
     pub fn about(detail: &RecordDetail, operator: Operator) -> Self {
         let record = &detail.record;
-        let told = detail.last_attempt_at.max(record.lease.until);
-        let last = told.unwrap_or_else(|| UNTOLD.after(record.changed_at));
+        let reported = detail.last_attempt_at.max(record.lease.until);
+        let last = reported.unwrap_or_else(|| DEFAULT_SEND_WINDOW.after(record.changed_at));
         Self {
             id: record.id.clone(),
             provider_ref: record.provider_ref.clone(),

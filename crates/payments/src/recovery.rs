@@ -7,21 +7,21 @@
 use serde::{Deserialize, Serialize};
 
 mod absent;
-mod books;
 mod charge_match;
+mod database;
 mod found;
 mod not_found;
 mod overdue;
 
 use super::calibration::Calibration;
-use super::evidence::told::{self, Told};
+use super::evidence::reported::{self, ReportedChange};
 use super::evidence::{ChargeOwner, Class, Evidence, LookupOutcome, Observed};
 use super::ids::Holder;
 use super::policy::{Policy, ProviderTerms};
 use super::record::{RecordDetail, RecordStatus};
 use super::time::{self, Instant, Seconds};
 
-pub use charge_match::given_back_whole;
+pub use charge_match::is_fully_refunded;
 pub use not_found::{NotFound, not_found};
 pub use overdue::unprovable_absence;
 
@@ -54,7 +54,8 @@ pub enum Step {
     FinishAsReversed { charge: Observed },
     /// Let the service retry with the same key: there is no charge, and the provider still
     /// remembers the key.
-    HandBack,
+    #[serde(rename = "HandBack")]
+    LetRetry,
     /// Mark the payment as not charged and keep the proof: there is no charge, and the provider key
     /// has expired.
     FinishAsNotCharged,
@@ -110,23 +111,23 @@ impl Decision {
 
 const TRIAGE: &str =
     "Escalate the record: someone has to compare our database with the provider's data.";
-const HAND_OVER: &str = "Escalate the record and describe what you found.";
+const ESCALATE: &str = "Escalate the record and describe what you found.";
 /// The seconds to wait before asking an unreachable provider again, unless it sets its own delay.
 const PAUSE: u64 = 30;
 
 /// Decides the next step for a record, for `caller`, at `now` by the database's clock.
 ///
-/// `evidence` and `told` may come in any order. What is not known never leads to a change.
+/// `evidence` and `reported` may come in any order. What is not known never leads to a change.
 pub fn next_step(
     detail: &RecordDetail,
     evidence: &[Evidence],
-    told: &[Told],
+    reported: &[ReportedChange],
     caller: &Holder,
     policy: &Policy,
     terms: &ProviderTerms,
     now: Instant,
 ) -> Decision {
-    let evidence = told::corrected(evidence, told);
+    let evidence = reported::corrected(evidence, reported);
     let case = Case {
         detail,
         evidence: &evidence,
@@ -140,14 +141,14 @@ pub fn next_step(
     match &detail.record.status {
         RecordStatus::Done => {
             return case
-                .contradicts_our_books()
+                .contradicts_our_database()
                 .map_or(Decision::new(3, Step::NothingToDo), |why| {
                     Decision::refuse(2, why, TRIAGE)
                 });
         }
         RecordStatus::Unrecognised(word) => {
             let why = format!("The record has a status that unstuck does not recognise: {word}.");
-            return Decision::refuse(1, why, HAND_OVER);
+            return Decision::refuse(1, why, ESCALATE);
         }
         RecordStatus::Processing => {}
     }
@@ -276,13 +277,13 @@ impl<'a> Case<'a> {
             .filter(|evidence| disputed || evidence.disputed.is_none())
             .collect();
         look_ups.sort_by_key(|evidence| std::cmp::Reverse((evidence.started_at, evidence.id)));
-        let told = |evidence: &'a Evidence| {
+        let reported = |evidence: &'a Evidence| {
             evidence
                 .charges()
                 .iter()
                 .map(|hit| (hit, evidence.started_at))
         };
-        look_ups.into_iter().flat_map(told).collect()
+        look_ups.into_iter().flat_map(reported).collect()
     }
 
     /// Describes a charge that an earlier look-up found and the latest one lacks, which means that
@@ -328,8 +329,8 @@ impl<'a> Case<'a> {
         if age > self.policy.evidence_freshness {
             return Err(format!(
                 "The last look-up is {} old, and the limit is {}.",
-                time::words(age),
-                time::words(self.policy.evidence_freshness)
+                time::format_duration(age),
+                time::format_duration(self.policy.evidence_freshness)
             ));
         }
         if time::until(latest.started_at, self.now) > self.policy.skew {

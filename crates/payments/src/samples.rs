@@ -77,7 +77,7 @@ pub fn hit(provider_ref: &str, class: Class) -> Observed {
         order: Some(OrderId::new("ord_88213")),
         provider_key: Some(ProviderKey::new("pay:shop-eu:7Q4K-91ab")),
         class,
-        raw: class.word().to_lowercase(),
+        raw: class.as_str().to_lowercase(),
         money: ObservedMoney {
             amount: 12_840,
             captured: Some(took),

@@ -46,7 +46,7 @@ impl BreakKind {
         Self::Currency,
     ];
 
-    pub fn word(self) -> &'static str {
+    pub fn as_str(self) -> &'static str {
         self.into()
     }
 }

@@ -58,7 +58,7 @@ pub fn stamp(at: Instant) -> String {
 }
 
 /// Formats a duration compactly, with at most two units: `8s`, `22m10s`, `23h38m`, `3d04h`.
-pub fn words(length: Seconds) -> String {
+pub fn format_duration(length: Seconds) -> String {
     let seconds = length.0;
     let (days, hours, minutes) = (seconds / 86_400, seconds / 3_600 % 24, seconds / 60 % 60);
     match seconds {

@@ -128,12 +128,12 @@ mod tests {
             why.contains("token … expired") && !why.contains("hunter2"),
             "{why}"
         );
-        let silent = PasswordCommand::new("true")
+        let timed_out = PasswordCommand::new("true")
             .unwrap()
             .run()
             .await
             .unwrap_err();
-        assert!(silent.contains("printed no password"), "{silent}");
+        assert!(timed_out.contains("printed no password"), "{timed_out}");
         let gone = PasswordCommand::new("no-such-program-here")
             .unwrap()
             .run()

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use sqlx::postgres::PgConnectOptions;
 
-use super::Wanted;
+use super::TargetSessionAttrs;
 use super::password::Password;
 use monitor::store_error::StoreError;
 
@@ -22,7 +22,7 @@ pub(super) enum Failure {
     /// What the server, or the driver, said about the login.
     Login(sqlx::Error),
     /// A good session on a server that is not wanted.
-    NotWanted(Wanted),
+    NotWanted(TargetSessionAttrs),
 }
 
 /// What was tried: for messages, and the password.
@@ -67,24 +67,27 @@ impl From<sqlx::Error> for Failure {
 }
 
 impl Failure {
-    fn said(&self) -> Option<(String, &str)> {
+    fn reported(&self) -> Option<(String, &str)> {
         let Self::Login(error) = self else {
             return None;
         };
-        let said = error.as_database_error()?;
-        Some((said.code().unwrap_or_default().into_owned(), said.message()))
+        let reported = error.as_database_error()?;
+        Some((
+            reported.code().unwrap_or_default().into_owned(),
+            reported.message(),
+        ))
     }
 
     /// Whether the same server may take us with, or without, encryption.
     pub(super) fn is_about_encryption(&self) -> bool {
         matches!(self, Self::NotEncrypted | Self::Handshake(_))
-            || self.said().is_some_and(|(code, _)| code == "28000")
+            || self.reported().is_some_and(|(code, _)| code == "28000")
     }
 
     /// Whether the next server would say the same.
     pub(super) fn is_final(&self) -> bool {
         matches!(self, Self::Settings(_))
-            || self.said().is_some_and(|(code, _)| {
+            || self.reported().is_some_and(|(code, _)| {
                 ["28", "3D", "42"].contains(&code.get(..2).unwrap_or_default())
             })
     }
@@ -159,7 +162,7 @@ fn handshake(why: &io::Error) -> String {
 
 fn login(error: &sqlx::Error, target: &Target) -> StoreError {
     let place = &target.place;
-    let Some(said) = error.as_database_error() else {
+    let Some(reported) = error.as_database_error() else {
         return StoreError::Unreachable {
             why: format!(
                 "{place} sent an unexpected response ({error}). Check that PostgreSQL is \
@@ -167,7 +170,10 @@ fn login(error: &sqlx::Error, target: &Target) -> StoreError {
             ),
         };
     };
-    let (code, words) = (said.code().unwrap_or_default().into_owned(), said.message());
+    let (code, words) = (
+        reported.code().unwrap_or_default().into_owned(),
+        reported.message(),
+    );
     let busy =
         code.starts_with("53") || code.starts_with("57") || words.contains("no more connections");
     let meaning = format!("{words}{}", way_out(&code, words, target));

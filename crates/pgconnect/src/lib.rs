@@ -55,7 +55,7 @@ impl AddressError {
 /// libpq's `target_session_attrs`: which of several servers will do.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default, strum::EnumString, strum::VariantNames)]
 #[strum(serialize_all = "kebab-case")]
-enum Wanted {
+enum TargetSessionAttrs {
     #[default]
     Any,
     ReadWrite,
@@ -65,7 +65,7 @@ enum Wanted {
     PreferStandby,
 }
 
-impl Wanted {
+impl TargetSessionAttrs {
     /// What a server is that was passed over.
     fn missed(self) -> &'static str {
         match self {
@@ -85,7 +85,7 @@ pub struct Address {
     database: Option<String>,
     passwords: Passwords,
     encryption: Encryption,
-    wanted: Wanted,
+    wanted: TargetSessionAttrs,
     /// For one server.
     connect_timeout: Option<Duration>,
     /// Server settings for every session.

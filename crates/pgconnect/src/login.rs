@@ -13,7 +13,7 @@ use super::failure::{Failure, Target, all};
 use super::password::{self, Password, Passwords};
 use super::place::{Place, Way};
 use super::tunnel;
-use super::{Address, Wanted};
+use super::{Address, TargetSessionAttrs};
 use crate::Pooling;
 use monitor::store_error::StoreError;
 use payments::fault::step;
@@ -55,14 +55,14 @@ impl Session {
         .ok();
     }
 
-    fn is(&self, wanted: Wanted) -> bool {
+    fn is(&self, wanted: TargetSessionAttrs) -> bool {
         let writes = !self.standby && !self.read_only;
         match wanted {
-            Wanted::Any => true,
-            Wanted::ReadWrite => writes,
-            Wanted::ReadOnly => !writes,
-            Wanted::Primary => !self.standby,
-            Wanted::Standby | Wanted::PreferStandby => self.standby,
+            TargetSessionAttrs::Any => true,
+            TargetSessionAttrs::ReadWrite => writes,
+            TargetSessionAttrs::ReadOnly => !writes,
+            TargetSessionAttrs::Primary => !self.standby,
+            TargetSessionAttrs::Standby | TargetSessionAttrs::PreferStandby => self.standby,
         }
     }
 }
@@ -97,7 +97,8 @@ impl Address {
             within
         };
         let within = self.connect_timeout.unwrap_or(share);
-        let otherwise = (self.wanted == Wanted::PreferStandby).then_some(Wanted::Any);
+        let otherwise =
+            (self.wanted == TargetSessionAttrs::PreferStandby).then_some(TargetSessionAttrs::Any);
         let mut failures = Vec::new();
         for wanted in std::iter::once(self.wanted).chain(otherwise) {
             for place in &self.places {

@@ -78,7 +78,7 @@ fn what_is_asked_of_the_connection_is_read() {
         &[("PGSSLMODE", "disable")],
     );
     let address = address.unwrap();
-    assert_eq!(address.wanted, Wanted::PreferStandby);
+    assert_eq!(address.wanted, TargetSessionAttrs::PreferStandby);
     assert_eq!(address.connect_timeout, Some(Duration::from_secs(3)));
     assert_eq!(address.encryption.mode, SslMode::VerifyCa);
     let settings: Vec<String> = address

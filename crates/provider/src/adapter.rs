@@ -83,7 +83,7 @@ pub struct Adapter {
     pub key_encoding: KeyEncoding,
     pub look_ups: Vec<LookUp>,
     /// The list that live reconciliation reads, if no look-up lists by time.
-    pub sweep: Option<LookUp>,
+    pub reconciliation_list: Option<LookUp>,
     /// Lists of refunds and disputes by their own times.
     pub changes: Vec<LookUp>,
     /// The events that announce a paid charge.
@@ -98,7 +98,10 @@ impl Adapter {
         let lists = || self.look_ups.iter().filter(|one| one.matched.is_none());
         let marked = || lists().find(|one| one.usage == Usage::ReconciliationToo);
         let plain = || lists().find(|one| one.usage == Usage::Always);
-        self.sweep.as_ref().or_else(marked).or_else(plain)
+        self.reconciliation_list
+            .as_ref()
+            .or_else(marked)
+            .or_else(plain)
     }
 
     /// Returns the object of that name, or else the main one.
@@ -190,7 +193,7 @@ pub struct TakesNoUser;
 
 /// A state that is determined by several fields together.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct State {
+pub struct CompoundState {
     pub class: Class,
     pub when: Condition,
     /// The text that is shown in place of the provider's status.
@@ -202,7 +205,7 @@ pub struct State {
 pub enum Uncaptured {
     /// The rest is released, and no field reports it.
     #[default]
-    FallsOff,
+    Released,
     /// The rest is counted as refunded, though it was never paid (Stripe).
     CountsAsRefunded,
 }
@@ -275,7 +278,7 @@ impl LookUp {
     }
 
     /// Whether the provider may say "no such object" about a payment that exists.
-    pub fn doubts_absence(&self) -> bool {
+    pub fn absence_is_unreliable(&self) -> bool {
         self.absent.iter().any(|one| one.proof == Proof::None)
     }
 

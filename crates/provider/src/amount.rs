@@ -59,8 +59,8 @@ impl Counting {
             (Notation::Minor, Some(theirs)) => text
                 .parse()
                 .ok()
-                .and_then(|whole| Money::from_whole(whole, theirs, currency.code())),
-            (Notation::Decimal, _) => Money::from_whole_text(text, currency.code()),
+                .and_then(|whole| Money::from_major_units(whole, theirs, currency.code())),
+            (Notation::Decimal, _) => Money::parse_major_units(text, currency.code()),
         };
         let wrong = || format!("an amount has more decimals than its currency, or {TOO_LARGE}");
         money.map(|money| money.minor).ok_or_else(wrong)

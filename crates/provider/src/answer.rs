@@ -50,13 +50,13 @@ pub fn understand(
         },
         _ => "unexpected HTTP status for a look-up",
     };
-    let said = json
+    let description = json
         .as_ref()
         .ok()
         .and_then(|json| message(adapter, json, client));
-    Err(match said {
-        Some(said) if status == 400 => format!("{status}: {said}"),
-        Some(said) => format!("{status}: {meaning}. The provider says: {said}"),
+    Err(match description {
+        Some(description) if status == 400 => format!("{status}: {description}"),
+        Some(description) => format!("{status}: {meaning}. The provider says: {description}"),
         None => format!("{status}: {meaning}"),
     })
 }

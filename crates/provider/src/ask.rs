@@ -43,26 +43,26 @@ use together::{Lists, OnRateLimit};
 
 /// The result of one look-up.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub struct Heard {
+pub struct LookUpResponse {
     /// The charges that may be ours.
     pub hits: Vec<Observed>,
     /// Whether there may be other charges besides `hits`.
-    pub rest: Rest,
+    pub rest: Completeness,
 }
 
 /// How complete the result of a look-up is. Later variants are worse.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Rest {
+pub enum Completeness {
     /// There are no other charges with this id or in this period.
-    None,
+    Complete,
     /// The adapter declares no paging, so the list may be incomplete.
     Unpaged,
     /// The list by time has more pages than are read. Trying again does not help.
     TooLong(usize),
     /// The list held charges that were not requested, so its filter cannot be trusted.
-    Foreign,
+    FilterIgnored,
     /// The provider gave no complete, usable response.
-    Silent {
+    NoResponse {
         why: String,
         /// The number of seconds that the provider asked us to wait.
         retry_after_s: Option<u64>,
@@ -75,7 +75,7 @@ pub enum Rest {
 #[derive(Debug, Clone)]
 pub struct Listed {
     charges: Vec<Charge>,
-    pub rest: Rest,
+    pub rest: Completeness,
     steps: Vec<LookupStep>,
     started_at: Instant,
     /// The page that is read next; `None` for the first.
@@ -88,7 +88,7 @@ impl Listed {
     fn from_page(cursor: Option<String>) -> Self {
         Self {
             charges: Vec::new(),
-            rest: Rest::None,
+            rest: Completeness::Complete,
             steps: Vec::new(),
             started_at: clock::now(),
             cursor,
@@ -99,13 +99,13 @@ impl Listed {
 
 /// The condition that every charge of a list has to meet for the reading to go on.
 #[derive(Debug, Clone, Copy)]
-enum Wanted<'q> {
+enum ListCondition<'q> {
     Anything,
     MadeIn(Option<Window>),
     Carrying(Id, &'q Query),
 }
 
-impl<'q> Wanted<'q> {
+impl<'q> ListCondition<'q> {
     fn of(look_up: &LookUp, query: &'q Query, window: Option<Window>) -> Self {
         match (look_up.matched, look_up.support) {
             (None, _) => Self::MadeIn(window),
@@ -121,7 +121,7 @@ impl<'q> Wanted<'q> {
         }
     }
 
-    fn check(self, charge: &Charge) -> Result<(), Rest> {
+    fn check(self, charge: &Charge) -> Result<(), Completeness> {
         match self {
             Self::Anything => Ok(()),
             Self::MadeIn(window) => {
@@ -130,10 +130,14 @@ impl<'q> Wanted<'q> {
                 let inside = charge.created_at.zip(window).is_some_and(|(at, span)| {
                     (span.from.timestamp()..=span.to.timestamp()).contains(&at.timestamp())
                 });
-                if inside { Ok(()) } else { Err(Rest::Foreign) }
+                if inside {
+                    Ok(())
+                } else {
+                    Err(Completeness::FilterIgnored)
+                }
             }
             Self::Carrying(id, query) if charge.carries(query, id) == Some(true) => Ok(()),
-            Self::Carrying(..) => Err(Rest::Unsupported(
+            Self::Carrying(..) => Err(Completeness::Unsupported(
                 "the provider ignores this filter".to_owned(),
             )),
         }
@@ -204,8 +208,8 @@ impl Trace {
     }
 }
 
-pub fn silent(why: impl Into<String>) -> Rest {
-    Rest::Silent {
+pub fn no_response(why: impl Into<String>) -> Completeness {
+    Completeness::NoResponse {
         why: why.into(),
         retry_after_s: None,
     }
@@ -247,47 +251,52 @@ impl<'a> Asking<'a> {
     pub async fn outcome(&mut self, query: &Query, trace: &mut Trace) -> LookupOutcome {
         self.account.clone_from(&query.account);
         let adapter = self.adapter;
-        let mut heard = Vec::new();
+        let mut responses = Vec::new();
         let mut searched = false;
         for look_up in &adapter.look_ups {
             let lags = look_up.consistency == Consistency::Search;
             // Once all charges of the payment are known, one search is enough. It finds the order's
             // charges of other times.
             if !adapter.sends(look_up, query.provider_ref.as_ref())
-                || (lags && searched && is_complete(&heard))
+                || (lags && searched && is_complete(&responses))
             {
                 continue;
             }
             // A stored id names one object, so the other kinds are not tried once it is found.
             let is_by_id = |look_up: &LookUp| look_up.matched == Some(Id::ProviderRef);
-            let has_found = |(one, part): &(&LookUp, Heard)| is_by_id(one) && !part.hits.is_empty();
-            if is_by_id(look_up) && heard.iter().any(has_found) {
+            let has_found =
+                |(one, part): &(&LookUp, LookUpResponse)| is_by_id(one) && !part.hits.is_empty();
+            if is_by_id(look_up) && responses.iter().any(has_found) {
                 continue;
             }
             let part = self.make(look_up, query, trace).await;
-            searched |= lags && !matches!(part.rest, Rest::NotAsked(_) | Rest::Unsupported(_));
-            heard.push((look_up, part));
+            searched |= lags
+                && !matches!(
+                    part.rest,
+                    Completeness::NotAsked(_) | Completeness::Unsupported(_)
+                );
+            responses.push((look_up, part));
         }
         caveats::apply(
             adapter,
             query,
-            &heard,
-            conclude(query, &heard),
+            &responses,
+            conclude(query, &responses),
             trace.started_at,
         )
     }
 
     /// Runs one look-up for one record. Every result is checked again on our side.
-    async fn make(&mut self, look_up: &LookUp, query: &Query, trace: &mut Trace) -> Heard {
+    async fn make(&mut self, look_up: &LookUp, query: &Query, trace: &mut Trace) -> LookUpResponse {
         let (charges, rest) = match look_up.shape {
             Shape::One => match self.one(look_up, query, &mut trace.steps).await {
-                Ok(charge) => (charge.into_iter().collect(), Rest::None),
+                Ok(charge) => (charge.into_iter().collect(), Completeness::Complete),
                 Err(rest) => (Vec::new(), rest),
             },
             Shape::List { .. } => match self.list(look_up, query, trace).await {
                 // Discard an unfiltered list. Our charge would be on its first page only by chance,
                 // and repeated look-ups must agree.
-                Ok(list) if matches!(list.rest, Rest::Unsupported(_)) => {
+                Ok(list) if matches!(list.rest, Completeness::Unsupported(_)) => {
                     (Vec::new(), list.rest.clone())
                 }
                 Ok(list) => {
@@ -299,10 +308,10 @@ impl<'a> Asking<'a> {
                         list.rest.clone(),
                     )
                 }
-                Err(why) => (Vec::new(), Rest::NotAsked(why)),
+                Err(why) => (Vec::new(), Completeness::NotAsked(why)),
             },
         };
-        let mut heard = Heard {
+        let mut response = LookUpResponse {
             hits: Vec::new(),
             rest,
         };
@@ -311,7 +320,7 @@ impl<'a> Asking<'a> {
                 let charge = self.refreshed(charge, look_up, query, trace).await;
                 match self.complete(charge, look_up, query, trace).await {
                     Ok(hit) => {
-                        heard.hits.extend(hit);
+                        response.hits.extend(hit);
                         continue;
                     }
                     Err(rest) => rest,
@@ -320,11 +329,11 @@ impl<'a> Asking<'a> {
                 // A list by time is expected to include other payments' charges.
                 continue;
             } else {
-                Rest::Foreign
+                Completeness::FilterIgnored
             };
-            heard.rest = heard.rest.max(worse);
+            response.rest = response.rest.max(worse);
         }
-        heard
+        response
     }
 
     /// Reads a candidate charge in full. Returns `None` if it turns out to belong to another
@@ -335,7 +344,7 @@ impl<'a> Asking<'a> {
         look_up: &LookUp,
         query: &Query,
         trace: &mut Trace,
-    ) -> Result<Option<Observed>, Rest> {
+    ) -> Result<Option<Observed>, Completeness> {
         let charge = match look_up.detail {
             Detail::Whole => charge,
             Detail::Abridged => self.reread(charge, query, &mut trace.steps).await?,
@@ -353,7 +362,7 @@ impl<'a> Asking<'a> {
             }
         }
         let charge = self.with_disputes(charge, &mut trace.steps).await;
-        charge.whole.map(Some).map_err(silent)
+        charge.whole.map(Some).map_err(no_response)
     }
 
     /// Adds the ids and links of a charge's wrappers, which may show whose it is. Without them it stays unattributed.
@@ -437,12 +446,14 @@ impl<'a> Asking<'a> {
         look_up: &LookUp,
         query: &Query,
         steps: &mut Vec<LookupStep>,
-    ) -> Result<Option<Charge>, Rest> {
+    ) -> Result<Option<Charge>, Completeness> {
         let target = self.target(look_up, query, self.spans.holding(query));
-        let target = target.map_err(Rest::NotAsked)?;
+        let target = target.map_err(Completeness::NotAsked)?;
         let mut expected = Expectation::from(look_up);
         if let Scheme::Signed(status) = self.adapter.scheme() {
-            let window = query.window.ok_or(Rest::NotAsked(NotAsked::NoTime))?;
+            let window = query
+                .window
+                .ok_or(Completeness::NotAsked(NotAsked::NoTime))?;
             expected.call = Call::Status(status, window.from);
         }
         let Some(mut json) = self.request(expected, &target, steps).await? else {
@@ -452,7 +463,7 @@ impl<'a> Asking<'a> {
             // ZaloPay's response does not repeat the id that it is about.
             json = json.with_member("reference", Json::Text(target));
         }
-        let item = look_up.item_of(&json).map_err(silent)?;
+        let item = look_up.item_of(&json).map_err(no_response)?;
         let charge = read::charge(self.adapter, self.adapter.object(&look_up.object), item);
         // A different charge is the wrong response, even if it carries our key.
         let is_asked_for = match (look_up.matched, &query.provider_ref) {
@@ -461,10 +472,10 @@ impl<'a> Asking<'a> {
         };
         match &charge.whole {
             _ if is_asked_for => Ok(Some(charge)),
-            Ok(_) => Err(silent(
+            Ok(_) => Err(no_response(
                 "the provider returned another charge than the requested one",
             )),
-            Err(why) => Err(silent(why)),
+            Err(why) => Err(no_response(why)),
         }
     }
 
@@ -474,11 +485,11 @@ impl<'a> Asking<'a> {
         look_up: &LookUp,
         target: &str,
         pages: usize,
-        wanted: Wanted<'_>,
+        wanted: ListCondition<'_>,
         list: &mut Listed,
-    ) -> Result<Rest, Rest> {
+    ) -> Result<Completeness, Completeness> {
         let Shape::List { paging, .. } = &look_up.shape else {
-            return Err(silent("this look-up returns one charge, not a list"));
+            return Err(no_response("this look-up returns one charge, not a list"));
         };
         let paging = paging.as_ref();
         let object = self.adapter.object(&look_up.object);
@@ -490,10 +501,10 @@ impl<'a> Asking<'a> {
                 seen_cursors.push(cursor);
             }
             let Some(json) = self.request(look_up.into(), &page, &mut list.steps).await? else {
-                return Ok(Rest::None);
+                return Ok(Completeness::Complete);
             };
             let page = Page::read(self.adapter, look_up, &json, wanted.window());
-            let mut page = page.map_err(silent)?;
+            let mut page = page.map_err(no_response)?;
             for charge in std::mem::take(&mut page.charges) {
                 // Every wrapper is kept, because it may show that a charge is somebody else's.
                 let by_time = look_up.matched.is_none() && object.role == ObjectRole::Charge;
@@ -512,20 +523,22 @@ impl<'a> Asking<'a> {
                 }
             }
             let Some(paging) = paging else {
-                return Ok(Rest::Unpaged);
+                return Ok(Completeness::Unpaged);
             };
             let next = page.next(&json, paging, seen_cursors.last());
-            let Some(cursor) = next.map_err(silent)? else {
-                return Ok(Rest::None);
+            let Some(cursor) = next.map_err(no_response)? else {
+                return Ok(Completeness::Complete);
             };
             if seen_cursors.contains(&cursor) {
-                return Err(silent("the provider returned the same page cursor twice"));
+                return Err(no_response(
+                    "the provider returned the same page cursor twice",
+                ));
             }
             list.cursor = Some(cursor);
         }
         Err(match look_up.matched {
-            None => Rest::TooLong(pages),
-            Some(_) => silent(format!("the list was cut off after {pages} pages")),
+            None => Completeness::TooLong(pages),
+            Some(_) => no_response(format!("the list was cut off after {pages} pages")),
         })
     }
 
@@ -535,7 +548,7 @@ impl<'a> Asking<'a> {
         expected: Expectation<'_>,
         target: &str,
         steps: &mut Vec<LookupStep>,
-    ) -> Result<Option<Json>, Rest> {
+    ) -> Result<Option<Json>, Completeness> {
         let asked = match expected.call {
             Call::Get => format!("GET {target}"),
             Call::Status(query, _) => describe_status(query, target),
@@ -543,7 +556,7 @@ impl<'a> Asking<'a> {
         let account = match (&self.adapter.account_header, &self.account) {
             (Some(header), Some(account)) => Some((header, account.as_str())),
             (None, Some(_)) => {
-                return Err(silent(
+                return Err(no_response(
                     "the mapping has `provider_account`, but the adapter has no `account_header`",
                 ));
             }
@@ -567,7 +580,7 @@ impl<'a> Asking<'a> {
                     request_id: None,
                     calibration: None,
                 });
-                return Err(silent(why));
+                return Err(no_response(why));
             }
         };
         let answer = understand(&reply, expected.absent, self.adapter, self.client);
@@ -599,9 +612,11 @@ impl<'a> Asking<'a> {
             matches!(reply.status, 400..=499 | 501) && !matches!(reply.status, 401 | 408 | 429);
         answer.map_err(|why| match expected.support {
             Support::Optional if rejected => {
-                Rest::Unsupported(format!("the provider rejects this filter ({why})"))
+                Completeness::Unsupported(format!("the provider rejects this filter ({why})"))
             }
-            Support::Optional | Support::Declared => Rest::Silent { why, retry_after_s },
+            Support::Optional | Support::Declared => {
+                Completeness::NoResponse { why, retry_after_s }
+            }
         })
     }
 }

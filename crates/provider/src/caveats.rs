@@ -5,7 +5,7 @@ use payments::query::Query;
 use payments::time::{Instant, Seconds};
 
 use super::adapter::Adapter;
-use super::ask::Rest;
+use super::ask::Completeness;
 use super::conclude::Part;
 
 /// `[limits]` of an adapter.
@@ -23,7 +23,7 @@ pub struct Caveats {
 pub fn apply(
     adapter: &Adapter,
     query: &Query,
-    heard: &[Part<'_>],
+    responses: &[Part<'_>],
     mut outcome: LookupOutcome,
     now: Instant,
 ) -> LookupOutcome {
@@ -43,9 +43,15 @@ pub fn apply(
                 return outcome;
             };
             reopen_recent_declines(observed, query, delay, now);
-            let is_read =
-                |(_, part): &Part<'_>| matches!(part.rest, Rest::None | Rest::NotAsked(_));
-            if heard.iter().all(is_read) && has_ended(observed, query, adapter.terms.settle, now) {
+            let is_read = |(_, part): &Part<'_>| {
+                matches!(
+                    part.rest,
+                    Completeness::Complete | Completeness::NotAsked(_)
+                )
+            };
+            if responses.iter().all(is_read)
+                && has_ended(observed, query, adapter.terms.settle, now)
+            {
                 *others = Absence::Consistent;
             }
         }

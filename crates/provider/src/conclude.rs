@@ -11,17 +11,17 @@ use payments::query::Query;
 use payments::spelling::{Spelling, same_order};
 
 use super::adapter::{Consistency, LookUp, Support};
-use super::ask::{Heard, Rest};
+use super::ask::{Completeness, LookUpResponse};
 use super::template::{Id, NotAsked};
 
-pub type Part<'a> = (&'a LookUp, Heard);
+pub type Part<'a> = (&'a LookUp, LookUpResponse);
 
 /// Returns the overall outcome of the given look-ups.
-pub fn conclude(query: &Query, heard: &[Part<'_>]) -> LookupOutcome {
-    let Some(observed) = merged(query, heard) else {
+pub fn conclude(query: &Query, responses: &[Part<'_>]) -> LookupOutcome {
+    let Some(observed) = merged(query, responses) else {
         return unreachable("two look-ups disagree about the same charge; look it up again");
     };
-    let (complete, failed) = (is_complete(heard), failed(query, heard, &observed));
+    let (complete, failed) = (is_complete(responses), failed(query, responses, &observed));
     // A declined charge of another payment took no money. If all charges are known, this payment
     // has none.
     let declined = |hit: &Observed| hit.class == Class::Failed;
@@ -33,23 +33,23 @@ pub fn conclude(query: &Query, heard: &[Part<'_>]) -> LookupOutcome {
         return LookupOutcome::Found {
             observed,
             unanswered: failed.map(|(why, _)| why),
-            others: absence(heard),
+            others: absence(responses),
         };
     }
     if let Some((why, retry_after_s)) = failed {
         return LookupOutcome::Unreachable { why, retry_after_s };
     }
-    if heard
+    if responses
         .iter()
-        .all(|(_, part)| matches!(part.rest, Rest::NotAsked(_)))
+        .all(|(_, part)| matches!(part.rest, Completeness::NotAsked(_)))
     {
         return unreachable("the record has no id that this provider can look up");
     }
-    let mut why: Vec<String> = heard
+    let mut why: Vec<String> = responses
         .iter()
-        .map(|(look_up, part)| in_words(look_up, part))
+        .map(|(look_up, part)| describe_result(look_up, part))
         .collect();
-    if !heard.iter().any(|(_, part)| was_answered(part)) {
+    if !responses.iter().any(|(_, part)| was_answered(part)) {
         return unreachable(&why.join("; "));
     }
     why.extend(observed.iter().map(|hit| {
@@ -59,13 +59,16 @@ pub fn conclude(query: &Query, heard: &[Part<'_>]) -> LookupOutcome {
         )
     }));
     LookupOutcome::NotFound {
-        absence: absence(heard),
+        absence: absence(responses),
         why: why.join("; "),
     }
 }
 
-fn was_answered(part: &Heard) -> bool {
-    !matches!(part.rest, Rest::NotAsked(_) | Rest::Unsupported(_))
+fn was_answered(part: &LookUpResponse) -> bool {
+    !matches!(
+        part.rest,
+        Completeness::NotAsked(_) | Completeness::Unsupported(_)
+    )
 }
 
 fn unreachable(why: &str) -> LookupOutcome {
@@ -77,14 +80,14 @@ fn unreachable(why: &str) -> LookupOutcome {
 
 /// Whether the responses certainly hold all charges of the payment. That takes one list by our id,
 /// or the lists by time of every kind of object together.
-pub fn is_complete(heard: &[Part<'_>]) -> bool {
+pub fn is_complete(responses: &[Part<'_>]) -> bool {
     let is_whole = |(look_up, part): &&Part<'_>| {
         look_up.is_complete()
-            && part.rest == Rest::None
-            && !(part.hits.is_empty() && look_up.doubts_absence())
+            && part.rest == Completeness::Complete
+            && !(part.hits.is_empty() && look_up.absence_is_unreliable())
     };
     let by_time = || {
-        heard
+        responses
             .iter()
             .filter(|(look_up, _)| look_up.matched.is_none())
     };
@@ -92,15 +95,15 @@ pub fn is_complete(heard: &[Part<'_>]) -> bool {
         let mut lists = by_time().filter(is_whole);
         lists.any(|(look_up, _)| look_up.object == wanted.object)
     };
-    let mut whole = heard.iter().filter(is_whole);
+    let mut whole = responses.iter().filter(is_whole);
     whole.any(|(look_up, _)| look_up.matched.is_some() || by_time().all(is_listed))
 }
 
 /// Returns every charge once, or `None` if two equally reliable responses describe one charge
 /// differently.
-fn merged(query: &Query, heard: &[Part<'_>]) -> Option<Vec<Observed>> {
+fn merged(query: &Query, responses: &[Part<'_>]) -> Option<Vec<Observed>> {
     let mut hits: BTreeMap<&ProviderRef, (&LookUp, Observed)> = BTreeMap::new();
-    for (look_up, part) in heard {
+    for (look_up, part) in responses {
         for hit in &part.hits {
             let mut newer = hit.clone();
             if look_up.matched.is_none() && !is_own(hit, query) && !is_of_order(hit, query) {
@@ -181,16 +184,16 @@ fn carries(hit: &Observed, wanted: &ProviderRef) -> bool {
 /// Describes the failed look-ups that could have found more charges.
 fn failed(
     query: &Query,
-    heard: &[Part<'_>],
+    responses: &[Part<'_>],
     observed: &[Observed],
 ) -> Option<(String, Option<u64>)> {
-    let complete = is_complete(heard);
+    let complete = is_complete(responses);
     let stored_is_there = || {
         let stored = query.provider_ref.as_ref();
         stored.is_some_and(|stored| observed.iter().any(|hit| carries(hit, stored)))
     };
     // Some providers answer an unknown parameter with a server error. That must not block what the others found.
-    let found_by_declared = heard
+    let found_by_declared = responses
         .iter()
         .any(|(look_up, part)| look_up.support == Support::Declared && !part.hits.is_empty());
     let needed = |look_up: &LookUp| match (look_up.matched, look_up.consistency) {
@@ -202,27 +205,28 @@ fn failed(
         (Some(Id::Order), Consistency::Strong) => true,
     };
     // A list that is too long stays too long, so a look-up by id has to be enough in that case.
-    let by_id = heard.iter().any(|(look_up, part)| {
-        !matches!(look_up.matched, None | Some(Id::ProviderRef)) && part.rest < Rest::TooLong(0)
+    let by_id = responses.iter().any(|(look_up, part)| {
+        !matches!(look_up.matched, None | Some(Id::ProviderRef))
+            && part.rest < Completeness::TooLong(0)
     });
     // A reason that several look-ups share is reported once.
     let mut reasons: Vec<(Vec<&str>, String)> = Vec::new();
     let mut longest = None;
-    for (look_up, part) in heard.iter().filter(|(look_up, _)| needed(look_up)) {
+    for (look_up, part) in responses.iter().filter(|(look_up, _)| needed(look_up)) {
         let why = match &part.rest {
-            Rest::Silent { why, retry_after_s } => {
+            Completeness::NoResponse { why, retry_after_s } => {
                 longest = longest.max(*retry_after_s);
                 why.clone()
             }
-            Rest::TooLong(pages) if !by_id => {
+            Completeness::TooLong(pages) if !by_id => {
                 format!("the list was cut off after {pages} pages")
             }
-            Rest::TooLong(_)
-            | Rest::None
-            | Rest::Unpaged
-            | Rest::Foreign
-            | Rest::NotAsked(_)
-            | Rest::Unsupported(_) => {
+            Completeness::TooLong(_)
+            | Completeness::Complete
+            | Completeness::Unpaged
+            | Completeness::FilterIgnored
+            | Completeness::NotAsked(_)
+            | Completeness::Unsupported(_) => {
                 continue;
             }
         };
@@ -231,56 +235,60 @@ fn failed(
             None => reasons.push((vec![&look_up.name], why)),
         }
     }
-    let said: Vec<String> = reasons
+    let message: Vec<String> = reasons
         .iter()
         .map(|(names, why)| format!("{}: {why}", names.join(", ")))
         .collect();
-    (!said.is_empty()).then(|| (said.join("; "), longest))
+    (!message.is_empty()).then(|| (message.join("; "), longest))
 }
 
 /// Absence is certain only if a consistent look-up by key, by our reference or by time was read to
 /// its end. An unknown provider id says nothing about other charges, and an order covers more than
 /// this record.
-fn absence(heard: &[Part<'_>]) -> Absence {
-    let foreign = heard.iter().any(|(_, part)| part.rest == Rest::Foreign);
-    if is_complete(heard) && !foreign {
+fn absence(responses: &[Part<'_>]) -> Absence {
+    let foreign = responses
+        .iter()
+        .any(|(_, part)| part.rest == Completeness::FilterIgnored);
+    if is_complete(responses) && !foreign {
         Absence::Consistent
     } else {
         Absence::MayHaveMissed
     }
 }
 
-fn in_words(look_up: &LookUp, part: &Heard) -> String {
+fn describe_result(look_up: &LookUp, part: &LookUpResponse) -> String {
     let name = &look_up.name;
     match &part.rest {
-        Rest::NotAsked(NotAsked::Absent(id)) => {
-            format!("{name}: not asked, because no {} is stored", id.word())
+        Completeness::NotAsked(NotAsked::Absent(id)) => {
+            format!("{name}: not asked, because no {} is stored", id.as_str())
         }
-        Rest::NotAsked(NotAsked::Unfit(id)) => {
+        Completeness::NotAsked(NotAsked::Unfit(id)) => {
             format!(
                 "{name}: not asked, because the {} contains characters that this request \
                  cannot carry",
-                id.word()
+                id.as_str()
             )
         }
-        Rest::NotAsked(NotAsked::NoLink) => {
+        Completeness::NotAsked(NotAsked::NoLink) => {
             format!("{name}: not asked, because no metadata field holds that id")
         }
-        Rest::NotAsked(NotAsked::NoTime) => {
+        Completeness::NotAsked(NotAsked::NoTime) => {
             format!("{name}: not asked, because the time of the charge request is not known")
         }
-        Rest::Silent { why, .. } | Rest::Unsupported(why) => format!("{name}: {why}"),
-        Rest::Foreign => {
+        Completeness::NoResponse { why, .. } | Completeness::Unsupported(why) => {
+            format!("{name}: {why}")
+        }
+        Completeness::FilterIgnored => {
             format!(
                 "{name}: the provider returned unrelated charges, so its filter cannot be trusted"
             )
         }
-        Rest::TooLong(pages) => {
+        Completeness::TooLong(pages) => {
             format!("{name}: none on the first {pages} pages, and the list has more")
         }
-        Rest::Unpaged => format!("{name}: none, but the list may be incomplete"),
-        Rest::None if !part.hits.is_empty() => format!("{name}: none for this payment"),
-        Rest::None => match look_up.consistency {
+        Completeness::Unpaged => format!("{name}: none, but the list may be incomplete"),
+        Completeness::Complete if !part.hits.is_empty() => format!("{name}: none for this payment"),
+        Completeness::Complete => match look_up.consistency {
             Consistency::Strong => format!("{name}: none"),
             Consistency::Search => format!("{name}: none yet (the search index may lag behind)"),
         },

@@ -4,10 +4,10 @@ use super::json::{Json, Pointer};
 
 /// Holds if every pointer has one of its listed values.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
-pub struct Condition(pub Vec<(Pointer, Vec<Wanted>)>);
+pub struct Condition(pub Vec<(Pointer, Vec<ExpectedValue>)>);
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub enum Wanted {
+pub enum ExpectedValue {
     /// Anything but null.
     Any,
     /// A number above zero, which may be written as a string.
@@ -27,7 +27,7 @@ impl Condition {
     }
 }
 
-impl Wanted {
+impl ExpectedValue {
     fn matches(&self, found: &Json) -> bool {
         match self {
             Self::Any => true,

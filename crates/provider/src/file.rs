@@ -67,7 +67,7 @@ fn adapter(mut top: Section<'_>) -> Adapter {
     }
     let read_look_up = |section| look_up::read(section, &absent, &objects, scheme);
     let look_ups = look_ups.into_iter().map(read_look_up).collect();
-    let sweep = top.section("sweep").map(read_look_up);
+    let reconciliation_list = top.section("sweep").map(read_look_up);
     let changes = top.sections("changes").into_iter().map(read_look_up);
     let changes = changes.collect();
     let kind = required(&mut top, "name", text);
@@ -117,7 +117,7 @@ fn adapter(mut top: Section<'_>) -> Adapter {
             one_of(
                 word,
                 &[
-                    ("falls_off", Uncaptured::FallsOff),
+                    ("falls_off", Uncaptured::Released),
                     ("counts_as_refunded", Uncaptured::CountsAsRefunded),
                 ],
             )
@@ -144,7 +144,7 @@ fn adapter(mut top: Section<'_>) -> Adapter {
             .map(capacity::read)
             .unwrap_or_default(),
         look_ups,
-        sweep,
+        reconciliation_list,
         changes,
         events: top.section("events").map(events::read),
         auth,
@@ -195,7 +195,7 @@ fn optional_text(section: &mut Section<'_>, key: &'static str) -> Option<String>
 }
 
 pub fn duration(section: &mut Section<'_>, key: &'static str) -> Option<Seconds> {
-    section.length(key).map(toml::Spanned::into_inner)
+    section.duration(key).map(toml::Spanned::into_inner)
 }
 
 /// Reads a boolean, and returns the value that it selects. Without the key, that is the default.
@@ -285,9 +285,11 @@ fn mode_addresses(top: &mut Section<'_>) -> Vec<(Mode, String)> {
 /// Reads `timeout`, which an adapter and a provider's section both have.
 pub fn timeout(section: &mut Section<'_>) -> Option<Seconds> {
     const LONGEST: u64 = 3_600;
-    value(section, "timeout", |text| match declared::length(text)? {
-        timeout @ Seconds(1..=LONGEST) => Ok(Some(timeout)),
-        Seconds(_) => Err("must be between 1 second and 1 hour".to_owned()),
+    value(section, "timeout", |text| {
+        match declared::parse_duration(text)? {
+            timeout @ Seconds(1..=LONGEST) => Ok(Some(timeout)),
+            Seconds(_) => Err("must be between 1 second and 1 hour".to_owned()),
+        }
     })
 }
 
@@ -297,7 +299,7 @@ fn check(adapter: &Adapter, top: &Section<'_>) {
     let mut lists = adapter
         .look_ups
         .iter()
-        .chain(&adapter.sweep)
+        .chain(&adapter.reconciliation_list)
         .chain(&adapter.changes);
     if lists
         .any(|list| list.matched.is_none() && adapter.object(&list.object).fields.created.is_none())

@@ -36,12 +36,12 @@ pub enum StatusQuery {
 #[derive(Debug, Clone, Copy)]
 pub enum FixedRequest<'q> {
     Login(Login),
-    Status(StatusQuery, &'q Question),
+    Status(StatusQuery, &'q StatusInputs),
 }
 
 /// The inputs of a status query.
 #[derive(Debug, Clone)]
-pub struct Question {
+pub struct StatusInputs {
     /// Our payment id, as it was sent to the provider.
     pub reference: PlainId,
     /// The time at which the payment was created.
@@ -129,24 +129,24 @@ impl FixedRequest<'_> {
                 .header(CONTENT_LENGTH, "0")
                 .body(""),
             Self::Status(query, _) if !query.accepts_user(keys.user()) => return None,
-            Self::Status(query, question) => request.header(CONTENT_TYPE, JSON).body(match query {
-                StatusQuery::VnPay => vnpay(keys, question)?,
-                StatusQuery::MoMo => momo(keys, question)?,
-                StatusQuery::ZaloPay => zalopay(keys, question)?,
+            Self::Status(query, inputs) => request.header(CONTENT_TYPE, JSON).body(match query {
+                StatusQuery::VnPay => vnpay(keys, inputs)?,
+                StatusQuery::MoMo => momo(keys, inputs)?,
+                StatusQuery::ZaloPay => zalopay(keys, inputs)?,
             }),
         })
     }
 }
 
 /// VNPay takes refunds at the same path. The command `querydr` makes this a query, and is part of the signed text.
-fn vnpay(keys: &Credentials, question: &Question) -> Option<String> {
-    let (PlainId(reference), PlainId(nonce)) = (&question.reference, &question.nonce);
+fn vnpay(keys: &Credentials, inputs: &StatusInputs) -> Option<String> {
+    let (PlainId(reference), PlainId(nonce)) = (&inputs.reference, &inputs.nonce);
     let in_vietnam = |at: Instant| {
         let local = at.checked_add_signed(TimeDelta::hours(7))?;
         Some(local.format("%Y%m%d%H%M%S").to_string())
     };
-    let created = in_vietnam(question.created_at)?;
-    let now = in_vietnam(question.now)?;
+    let created = in_vietnam(inputs.created_at)?;
+    let now = in_vietnam(inputs.now)?;
     let fields = [
         ("vnp_RequestId", nonce.as_str()),
         ("vnp_Version", "2.1.0"),
@@ -169,8 +169,8 @@ pub fn vnpay_signature(keys: &Credentials, values: &[&str]) -> Option<String> {
     sign::<Hmac<Sha512>>(keys, &values.join("|"))
 }
 
-fn momo(keys: &Credentials, question: &Question) -> Option<String> {
-    let (PlainId(reference), PlainId(nonce)) = (&question.reference, &question.nonce);
+fn momo(keys: &Credentials, inputs: &StatusInputs) -> Option<String> {
+    let (PlainId(reference), PlainId(nonce)) = (&inputs.reference, &inputs.nonce);
     let (partner, access) = keys.user().split_once(':')?;
     let signed =
         format!("accessKey={access}&orderId={reference}&partnerCode={partner}&requestId={nonce}");
@@ -180,8 +180,8 @@ fn momo(keys: &Credentials, question: &Question) -> Option<String> {
     ))
 }
 
-fn zalopay(keys: &Credentials, question: &Question) -> Option<String> {
-    let PlainId(reference) = &question.reference;
+fn zalopay(keys: &Credentials, inputs: &StatusInputs) -> Option<String> {
+    let PlainId(reference) = &inputs.reference;
     let app = keys.user();
     let mac = sign::<Hmac<Sha256>>(keys, &format!("{app}|{reference}|{}", keys.secret()))?;
     Some(format!(

@@ -16,7 +16,7 @@ use payments::time::Seconds;
 
 use super::adapter::{Adapter, Sorting};
 use super::address;
-use super::ask::{AT_ONCE, Asking, Changes, ChargeList, Pages, Rest, Trace};
+use super::ask::{AT_ONCE, Asking, Changes, ChargeList, Completeness, Pages, Trace};
 use super::calibrate::Calibrations;
 use super::credentials::Credentials;
 use super::fingerprint::Fingerprint;
@@ -205,17 +205,20 @@ impl HttpProvider {
     }
 
     /// Explains why a request had no usable response, and backs off if the provider asked for that.
-    pub(super) fn explain(&self, rest: Rest) -> String {
+    pub(super) fn explain(&self, rest: Completeness) -> String {
         match rest {
-            Rest::Silent { why, retry_after_s } => {
+            Completeness::NoResponse { why, retry_after_s } => {
                 self.pace.requests.quiet(retry_after_s.unwrap_or(0));
                 why
             }
-            Rest::Foreign => "the provider listed charges outside the requested period".to_owned(),
-            Rest::NotAsked(_) => "the provider has no look-up by that id".to_owned(),
-            Rest::None | Rest::TooLong(_) | Rest::Unpaged | Rest::Unsupported(_) => {
-                "the provider's list may be incomplete".to_owned()
+            Completeness::FilterIgnored => {
+                "the provider listed charges outside the requested period".to_owned()
             }
+            Completeness::NotAsked(_) => "the provider has no look-up by that id".to_owned(),
+            Completeness::Complete
+            | Completeness::TooLong(_)
+            | Completeness::Unpaged
+            | Completeness::Unsupported(_) => "the provider's list may be incomplete".to_owned(),
         }
     }
 
@@ -262,7 +265,7 @@ impl HttpProvider {
     }
 
     /// Whether the provider lists its charges by time.
-    pub fn can_sweep(&self) -> bool {
+    pub fn can_reconcile_live(&self) -> bool {
         self.declared.by_time().is_some()
     }
 

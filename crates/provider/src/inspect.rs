@@ -6,7 +6,7 @@ use payments::evidence::LookupStep;
 use payments::ids::{ProviderAccount, ProviderRef};
 use payments::query::Window;
 
-use super::ask::{Asking, Rest};
+use super::ask::{Asking, Completeness};
 use super::clock;
 use super::http::HttpProvider;
 use super::object::ObjectKind;
@@ -58,17 +58,17 @@ impl HttpProvider {
         let now = clock::now();
         let window = Window { from: now, to: now };
         let lists = adapter.look_ups.iter().chain(&adapter.changes);
-        let lists = lists.chain(adapter.sweep.iter());
+        let lists = lists.chain(adapter.reconciliation_list.iter());
         let mut rights = Vec::new();
         for look_up in lists.filter(|look_up| look_up.matched.is_none()) {
             let refusal = match asking.list_of_time(look_up, window, None, 1).await.rest {
-                Rest::Silent { why, .. } => Some(why),
-                Rest::None
-                | Rest::Unpaged
-                | Rest::TooLong(_)
-                | Rest::Foreign
-                | Rest::NotAsked(_)
-                | Rest::Unsupported(_) => None,
+                Completeness::NoResponse { why, .. } => Some(why),
+                Completeness::Complete
+                | Completeness::Unpaged
+                | Completeness::TooLong(_)
+                | Completeness::FilterIgnored
+                | Completeness::NotAsked(_)
+                | Completeness::Unsupported(_) => None,
             };
             rights.push(Right {
                 list: look_up.name.clone(),
@@ -93,7 +93,7 @@ async fn read(
     id: &ProviderRef,
     wrappers: &[&ObjectKind],
     steps: &mut Vec<LookupStep>,
-) -> Result<Option<Inspected>, Rest> {
+) -> Result<Option<Inspected>, Completeness> {
     let Some(first) = asking.by_id(id, steps).await? else {
         return Ok(None);
     };
@@ -107,7 +107,7 @@ async fn read(
     }
     let charge = asking.with_disputes(charge, steps).await;
     Ok(Some(Inspected {
-        charge: charge.whole.map_err(super::ask::silent)?,
+        charge: charge.whole.map_err(super::ask::no_response)?,
         fields: charge.link_fields,
         wrapper_fields: charge.wrapper_fields,
         object: Some(object).filter(|name| !name.is_empty()),

@@ -64,7 +64,10 @@ impl Adapter {
                 );
                 continue;
             }
-            let all = self.look_ups.iter_mut().chain(&mut self.sweep);
+            let all = self
+                .look_ups
+                .iter_mut()
+                .chain(&mut self.reconciliation_list);
             let is_list =
                 |one: &&mut LookUp| one.shape != Shape::One && one.matched != Some(Id::ProviderRef);
             for list in all.chain(&mut self.changes).filter(is_list) {

@@ -11,7 +11,7 @@ use payments::evidence::Class;
 use payments::ids::ProviderRef;
 use payments::links::LinkTarget;
 
-use super::adapter::{NoSuchObject, Paging, State};
+use super::adapter::{CompoundState, NoSuchObject, Paging};
 use super::json::{Json, Pointer};
 use super::refund_list::RefundList;
 use super::template::Template;
@@ -30,7 +30,7 @@ pub struct ObjectKind {
     pub fields: Fields,
     /// States that several fields determine together. The first that holds takes precedence over
     /// the status.
-    pub states: Vec<State>,
+    pub states: Vec<CompoundState>,
     /// The class of each status. Any other status is unrecognised and never final.
     pub words: BTreeMap<String, Class>,
     /// Lists the objects of this kind that refer to a given charge.

@@ -10,7 +10,7 @@ use tokio::time::{Instant, sleep_until};
 use payments::fault::step;
 
 /// The longest time that a request waits for its turn.
-const PATIENCE: Duration = Duration::from_secs(10);
+const LONGEST_WAIT: Duration = Duration::from_secs(10);
 
 /// After a 429 the rate is halved. It doubles again after this long without another one.
 const RECOVERY: Duration = Duration::from_secs(30);
@@ -47,11 +47,11 @@ pub struct Paces {
 #[derive(Debug)]
 pub struct Pace {
     fastest: usize,
-    state: Mutex<State>,
+    state: Mutex<PaceState>,
 }
 
 #[derive(Debug, Default)]
-struct State {
+struct PaceState {
     per_second: usize,
     /// The time at which the rate was last lowered or raised.
     adjusted_at: Option<Instant>,
@@ -82,21 +82,21 @@ impl Pace {
         let per_second = per_second.max(1);
         Self {
             fastest: per_second,
-            state: Mutex::new(State {
+            state: Mutex::new(PaceState {
                 per_second,
-                ..State::default()
+                ..PaceState::default()
             }),
         }
     }
 
-    fn state(&self) -> MutexGuard<'_, State> {
+    fn state(&self) -> MutexGuard<'_, PaceState> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Waits until the next request may start.
     pub async fn turn(&self) -> Result<(), TooSoon> {
         let now = Instant::now();
-        let turn = self.book(now)?;
+        let turn = self.reserve(now)?;
         if turn > now {
             step("turn", "", sleep_until(turn)).await;
         }
@@ -128,7 +128,7 @@ impl Pace {
         }
     }
 
-    fn book(&self, now: Instant) -> Result<Instant, TooSoon> {
+    fn reserve(&self, now: Instant) -> Result<Instant, TooSoon> {
         self.check()?;
         let mut state = self.state();
         if state.per_second < self.fastest
@@ -142,7 +142,7 @@ impl Pace {
         let is_full = state.starts.len() == state.per_second;
         let oldest = state.starts.front().filter(|_| is_full);
         let turn = oldest.map_or(now, |oldest| now.max(*oldest + SECOND));
-        if turn.saturating_duration_since(now) > PATIENCE {
+        if turn.saturating_duration_since(now) > LONGEST_WAIT {
             return Err(TooSoon::until(turn, now));
         }
         state.starts.push_back(turn);
@@ -155,7 +155,7 @@ mod tests {
     use super::*;
 
     fn turns(pace: &Pace, now: Instant, count: usize) -> Vec<u128> {
-        let turn = |_| pace.book(now).unwrap().duration_since(now).as_millis();
+        let turn = |_| pace.reserve(now).unwrap().duration_since(now).as_millis();
         (0..count).map(turn).collect()
     }
 
@@ -180,12 +180,12 @@ mod tests {
     async fn a_long_queue_and_a_pause_refuse_a_request() {
         let pace = Pace::new(1);
         let now = Instant::now();
-        let booked = (0..100).filter(|_| pace.book(now).is_ok()).count();
-        assert_eq!(booked, 11);
+        let reserved = (0..100).filter(|_| pace.reserve(now).is_ok()).count();
+        assert_eq!(reserved, 11);
         let other = Pace::new(2);
         other.quiet(30);
         assert!(matches!(
-            other.book(Instant::now()),
+            other.reserve(Instant::now()),
             Err(TooSoon { wait_s: 29..=31 })
         ));
     }

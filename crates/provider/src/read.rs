@@ -14,7 +14,7 @@ use payments::money::{Currency, Money};
 use payments::query::Query;
 use payments::time::Instant;
 
-use super::adapter::{Adapter, Fees, State, Uncaptured};
+use super::adapter::{Adapter, CompoundState, Fees, Uncaptured};
 use super::json::{Json, Pointer};
 use super::object::{Fields, ObjectKind, ObjectRole, REFUND};
 use super::refund_list;
@@ -83,7 +83,7 @@ fn own_id(fields: &Fields, json: &Json) -> Result<Option<ProviderRef>, String> {
     })
 }
 
-fn state<'o>(object: &'o ObjectKind, json: &Json) -> Option<&'o State> {
+fn state<'o>(object: &'o ObjectKind, json: &Json) -> Option<&'o CompoundState> {
     object.states.iter().find(|state| state.when.holds(json))
 }
 
@@ -435,7 +435,7 @@ impl Charge {
         match matched {
             Some(id) => self.carries(query, id).is_none(),
             None => {
-                !self.is_anothers(query)
+                !self.names_another_payment(query)
                     && both(query.money.as_ref(), self.money.as_ref()) != Some(false)
             }
         }
@@ -455,7 +455,7 @@ impl Charge {
     }
 
     /// Whether it names another payment or order. Another key alone does not: a retry may have brought a new one.
-    fn is_anothers(&self, query: &Query) -> bool {
+    fn names_another_payment(&self, query: &Query) -> bool {
         let differs = |ours: Option<&str>, theirs: Option<&str>| {
             ours.zip(theirs).is_some_and(|(ours, theirs)| {
                 !ours.eq_ignore_ascii_case(theirs) && kind(ours) == kind(theirs)
@@ -488,6 +488,6 @@ fn kind(id: &str) -> (bool, String) {
 }
 
 /// Whether two values are equal; `None` if either is missing.
-fn both<T: PartialEq>(asked: Option<&T>, said: Option<&T>) -> Option<bool> {
-    Some(asked? == said?)
+fn both<T: PartialEq>(asked: Option<&T>, reported: Option<&T>) -> Option<bool> {
+    Some(asked? == reported?)
 }

@@ -16,7 +16,11 @@ impl Adapter {
             Scheme::Login(login) => requests.push(format!("POST {} (login)", login.path())),
             Scheme::Header | Scheme::Basic => {}
         }
-        let lists = self.look_ups.iter().chain(&self.sweep).chain(&self.changes);
+        let lists = self
+            .look_ups
+            .iter()
+            .chain(&self.reconciliation_list)
+            .chain(&self.changes);
         let objects = std::iter::once(&self.main).chain(&self.objects);
         let of_objects = objects.flat_map(|object| {
             let related = object.of_charge.iter().chain(&object.disputes);

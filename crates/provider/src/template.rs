@@ -31,7 +31,7 @@ impl Id {
     ];
 
     /// Returns the placeholder's name.
-    pub fn word(self) -> &'static str {
+    pub fn as_str(self) -> &'static str {
         self.into()
     }
 
@@ -167,12 +167,12 @@ impl Template {
             };
             let id = Id::ALL
                 .into_iter()
-                .find(|id| id.word() == word)
+                .find(|id| id.as_str() == word)
                 .map(Piece::Id)
                 .or((word == "metadata").then_some(Piece::MetadataName));
             let time = TIMES.into_iter().find(|(known, ..)| *known == word);
             let Some(piece) = id.or(time.map(|(_, edge, form)| Piece::Time(edge, form))) else {
-                let ids = Id::ALL.into_iter().map(Id::word);
+                let ids = Id::ALL.into_iter().map(Id::as_str);
                 let known: Vec<&str> = ids
                     .chain(TIMES.into_iter().map(|(known, ..)| known))
                     .collect();
@@ -297,7 +297,7 @@ impl fmt::Display for Template {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.0.iter().try_for_each(|piece| match piece {
             Piece::Literal(text) => f.write_str(text),
-            Piece::Id(id) => write!(f, "{{{}}}", id.word()),
+            Piece::Id(id) => write!(f, "{{{}}}", id.as_str()),
             Piece::MetadataName => f.write_str("{metadata}"),
             Piece::Time(edge, form) => {
                 let time = TIMES.iter().find(|(_, e, g)| e == edge && g == form);

@@ -12,7 +12,7 @@ pub enum RawLine<'a> {
 }
 
 #[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
-enum State {
+enum SplitState {
     #[default]
     Collecting,
     TooLong,
@@ -24,7 +24,7 @@ enum State {
 #[derive(Debug, Default)]
 pub struct Splitter {
     partial: Vec<u8>,
-    state: State,
+    state: SplitState,
 }
 
 impl Splitter {
@@ -32,7 +32,7 @@ impl Splitter {
     pub fn mid_line() -> Self {
         Self {
             partial: Vec::new(),
-            state: State::Skipping,
+            state: SplitState::Skipping,
         }
     }
 
@@ -52,15 +52,15 @@ impl Splitter {
     pub fn finish(&mut self, mut each: impl FnMut(RawLine<'_>)) {
         let line = self.partial.trim_ascii();
         match std::mem::take(&mut self.state) {
-            State::Collecting if !line.is_empty() => each(RawLine::Whole(line)),
-            State::TooLong => each(RawLine::TooLong),
-            State::Collecting | State::Skipping => {}
+            SplitState::Collecting if !line.is_empty() => each(RawLine::Whole(line)),
+            SplitState::TooLong => each(RawLine::TooLong),
+            SplitState::Collecting | SplitState::Skipping => {}
         }
         self.partial.clear();
     }
 
     fn collect(&mut self, mut bytes: &[u8]) {
-        if self.state != State::Collecting {
+        if self.state != SplitState::Collecting {
             return;
         }
         // A writer that keeps its offset after a truncation leaves a hole of zeros before its line.
@@ -70,7 +70,7 @@ impl Splitter {
             }
         }
         if self.partial.len().saturating_add(bytes.len()) > LONGEST_LINE {
-            self.state = State::TooLong;
+            self.state = SplitState::TooLong;
         } else {
             self.partial.extend_from_slice(bytes);
         }

@@ -55,7 +55,7 @@ pub enum NoCounts {
          [responses]",
         time::spoken(*.0)
     )]
-    Silent(Seconds),
+    Stale(Seconds),
 }
 
 #[derive(Debug, Default)]
@@ -253,7 +253,7 @@ impl Tally {
             Some((lines, fault)) if lines >= UNREADABLE_IN_A_ROW && silence > Rates::WINDOW => {
                 Err(NoCounts::StoppedParsing { lines, fault })
             }
-            _ if silence > self.options.max_silence => Err(NoCounts::Silent(silence)),
+            _ if silence > self.options.max_silence => Err(NoCounts::Stale(silence)),
             _ => Ok(first),
         }
     }

@@ -128,7 +128,7 @@ pub fn decimal(text: &str, currency: &str, decimals: Decimals) -> Result<Money, 
         (Some(number), _) | (None, Some(number)) => number,
     };
     let minus = if written.is_negative { "-" } else { "" };
-    Money::from_whole_text(&[minus, &number].concat(), currency)
+    Money::parse_major_units(&[minus, &number].concat(), currency)
         .ok_or_else(|| BadAmount::DoesNotFit(text.to_owned(), code))
 }
 

@@ -18,7 +18,7 @@ pub enum LineKind {
 }
 
 impl LineKind {
-    pub fn word(self) -> &'static str {
+    pub fn as_str(self) -> &'static str {
         self.into()
     }
 }
@@ -35,7 +35,7 @@ pub enum Part {
 }
 
 impl Part {
-    pub fn word(self) -> &'static str {
+    pub fn as_str(self) -> &'static str {
         self.into()
     }
 }

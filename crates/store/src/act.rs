@@ -14,12 +14,12 @@ use serde_json::{Value, json};
 
 use super::postgres::PgStore;
 use super::reading::{self, Given};
-use call::{Answered, Failed, Word, call};
+use call::{Answered, CallOutcome, Failed, call};
 use guard::acknowledgement::Acknowledgement;
 use guard::approval::ApprovalAction;
 use guard::log::{LogEntry, Outcome, RefusedEvent};
 use guard::plan::{Armed, Command, PendingCommand};
-use mapping::question::Question;
+use mapping::named_query::NamedQuery;
 use monitor::store_error::StoreError;
 use payments::application::CommandEnd;
 use payments::evidence::{Absence, Evidence, LookupOutcome};
@@ -45,7 +45,7 @@ impl PgStore {
 
     /// Tells the polls and live reconciliation that something may have changed.
     fn note_write(&self) {
-        crate::locked(&self.books).has_written = true;
+        crate::locked(&self.shared_state).has_written = true;
         self.writes.send_replace(());
     }
 
@@ -140,7 +140,7 @@ impl PgStore {
         let answer = call(self, &mut line, "do_command", json!(report)).await;
         line.close().await;
         let Answered { word, why, .. } = answer?;
-        if word == Word::Done {
+        if word == CallOutcome::Done {
             Ok(())
         } else {
             Err(StoreError::CannotAnswer { why: sentence(why) })
@@ -162,7 +162,8 @@ impl PgStore {
         line.close().await;
         match answer? {
             Answered {
-                word: Word::Done, ..
+                word: CallOutcome::Done,
+                ..
             } => Ok(()),
             Answered { why, .. } => Err(StoreError::CannotAnswer { why: sentence(why) }),
         }
@@ -206,12 +207,12 @@ fn intent_of(
     let refused = |why: String| Outcome::Refused { why };
     match answer {
         Ok(Answered {
-            word: Word::Done,
+            word: CallOutcome::Done,
             log: Some(intent),
             ..
         }) => Ok(intent),
         Ok(Answered {
-            word: Word::Conflict,
+            word: CallOutcome::Conflict,
             why,
             ..
         }) => Err(Outcome::Conflict { why: sentence(why) }),
@@ -249,18 +250,18 @@ fn outcome_of_call(
     match answer {
         // What the function read back stays in the log: the console reads the record back on its own.
         Ok(Answered {
-            word: Word::Done,
+            word: CallOutcome::Done,
             why,
             log,
             ..
         }) => (Outcome::Done { log, detail: why }, IntentState::Ended),
         Ok(Answered {
-            word: Word::Refused,
+            word: CallOutcome::Refused,
             why,
             ..
         }) => (Outcome::Refused { why: sentence(why) }, IntentState::Ended),
         Ok(Answered {
-            word: Word::Conflict,
+            word: CallOutcome::Conflict,
             why,
             log,
             ..
@@ -301,7 +302,7 @@ async fn close(store: &PgStore, line: &mut Session, order: &Follows<'_>) {
     if !matches!(
         call(store, line, "do_close", closing).await,
         Ok(Answered {
-            word: Word::Done,
+            word: CallOutcome::Done,
             ..
         })
     ) {
@@ -311,7 +312,7 @@ async fn close(store: &PgStore, line: &mut Session, order: &Follows<'_>) {
 
 async fn outcome_of(store: &PgStore, intent: LogId) -> Result<Option<LogEntry>, StoreError> {
     Ok(store
-        .ask(Question::Outcome, &[Given::Int(intent.0)])
+        .ask(NamedQuery::Outcome, &[Given::Int(intent.0)])
         .await?
         .0
         .into_iter()
@@ -399,11 +400,11 @@ mod tests {
         let stored_absent = stored(&evidence(absent));
         assert_eq!(stored_absent["outcome"], "not_found");
         assert_eq!(stored_absent["definitive"], true);
-        let silent = LookupOutcome::Unreachable {
+        let timed_out = LookupOutcome::Unreachable {
             why: "503".to_owned(),
             retry_after_s: Some(3),
         };
-        let stored_silent = stored(&evidence(silent));
+        let stored_silent = stored(&evidence(timed_out));
         assert_eq!(
             (&stored_silent["outcome"], &stored_silent["definitive"]),
             (&json!("unreachable"), &json!(false))

@@ -4,7 +4,7 @@ use super::postgres::PgStore;
 use super::reading::Given;
 use guard::approval::ApprovalRequest;
 use guard::saved_plan::{MOST_STEPS, PlanId};
-use mapping::question::Question;
+use mapping::named_query::NamedQuery;
 use monitor::store_error::StoreError;
 
 /// The number of requests for approval that are read, newest first.
@@ -14,7 +14,7 @@ impl PgStore {
     /// Reads the last day's requests for approval, newest first.
     pub async fn approval_requests(&self) -> Result<Vec<ApprovalRequest>, StoreError> {
         let given = [Given::Int(APPROVALS)];
-        Ok(self.ask(Question::Approvals, &given).await?.0)
+        Ok(self.ask(NamedQuery::Approvals, &given).await?.0)
     }
 
     /// Reads the last day's requests for approval of one plan, oldest first.
@@ -25,7 +25,7 @@ impl PgStore {
         // A step may have been requested again after its first request ended.
         let most = Given::int(MOST_STEPS.saturating_mul(2));
         let given = [most, Given::Null, Given::Null, Given::Text(plan.tag(""))];
-        let (mut requests, _) = self.ask(Question::Approvals, &given).await?;
+        let (mut requests, _) = self.ask(NamedQuery::Approvals, &given).await?;
         requests.reverse();
         Ok(requests)
     }

@@ -6,7 +6,7 @@ use super::postgres::PgStore;
 use super::reading::Given;
 use crate::rows;
 use mapping::Relation;
-use mapping::question::Question;
+use mapping::named_query::NamedQuery;
 use monitor::store_error::StoreError;
 use payments::calibration::probe::{self, PaidRow};
 use payments::environment::Environment;
@@ -80,7 +80,7 @@ impl PgStore {
             Given::Text(provider.as_str().to_owned()),
             Given::Int(PAID_ROWS),
         ];
-        Ok(probe::choose(self.ask(Question::Paid, &given).await?.0))
+        Ok(probe::choose(self.ask(NamedQuery::Paid, &given).await?.0))
     }
 
     /// Rewrites queries in the values that the provider was sent, and adds each payment's account.
@@ -104,7 +104,7 @@ impl PgStore {
             order: query.order.as_ref(),
         });
         let given = [Given::json(&asked.collect::<Vec<_>>())];
-        let (rows, _) = self.ask::<SentNames>(Question::SentNames, &given).await?;
+        let (rows, _) = self.ask::<SentNames>(NamedQuery::SentNames, &given).await?;
         for names in rows {
             let Some(query) = sent.get_mut(names.nth) else {
                 continue;
@@ -149,7 +149,7 @@ impl PgStore {
             Given::json(&asked.collect::<Vec<_>>()),
             Given::int(OWNER_ROWS),
         ];
-        let (rows, _) = self.ask::<OwnerRow>(Question::Owners, &given).await?;
+        let (rows, _) = self.ask::<OwnerRow>(NamedQuery::Owners, &given).await?;
         if rows.len() >= OWNER_ROWS {
             return Err(StoreError::CannotAnswer {
                 why: format!(

@@ -58,7 +58,7 @@ impl PgStore {
         let Some((looked, bound)) = self.known() else {
             return Ok(Background::Idle);
         };
-        let mut line = self.beside.lock().await;
+        let mut line = self.background_connection.lock().await;
         if let Some(spare) = line.take_if(|_| self.attention() == Attention::Distant) {
             spare.close().await;
         }
@@ -76,17 +76,17 @@ impl PgStore {
             Standing::Unfit => age >= self.options.look_again.saturating_mul(6),
         };
         if due {
-            self.look_around().await?;
+            self.inspect().await?;
             return Ok(Background::Worked { rest: SHORT_REST });
         }
-        if wants_back_fill(&locked(&self.books)) {
+        if wants_back_fill(&locked(&self.shared_state)) {
             return self.one_slice(&mut line, &bound).await;
         }
         self.some_slices(&mut line, &bound).await
     }
 
     /// A distant database is polled so seldom that one connection serves both.
-    async fn read_beside<T>(
+    async fn read_in_background<T>(
         &self,
         kept: &mut Option<Reading>,
         time: Duration,
@@ -114,10 +114,10 @@ impl PgStore {
         bound: &Bound,
     ) -> Result<Background, StoreError> {
         let work = async |reading: &mut Reading| {
-            back_fill(&mut Asking { bound, reading }, &self.books).await
+            back_fill(&mut Asking { bound, reading }, &self.shared_state).await
         };
         match self
-            .read_beside(
+            .read_in_background(
                 kept,
                 self.options.read_within,
                 "reading the last hour of requests",
@@ -130,7 +130,7 @@ impl PgStore {
                 Err(error)
             }
             Err(error) => {
-                give_up_back_fill(&mut locked(&self.books));
+                give_up_back_fill(&mut locked(&self.shared_state));
                 Err(error)
             }
         }
@@ -143,7 +143,7 @@ impl PgStore {
         bound: &Bound,
     ) -> Result<Background, StoreError> {
         let next = || {
-            locked(&self.books)
+            locked(&self.shared_state)
                 .rules
                 .next_slice(&bound.profile.rules, &self.options)
         };
@@ -151,7 +151,7 @@ impl PgStore {
             return Ok(Background::Idle);
         }
         let time = self.options.audit_within.min(SLICES_WITHIN);
-        let at_once = AT_ONCE.saturating_sub(locked(&self.books).rules.spent);
+        let at_once = AT_ONCE.saturating_sub(locked(&self.shared_state).rules.spent);
         let work = async |reading: &mut Reading| {
             let began = clock();
             let spent_before = reading.spent;
@@ -180,9 +180,9 @@ impl PgStore {
                 if found.is_ok() && bound.schema.is_distributed() {
                     took = took.div_f64(LONGER_ON_CITUS);
                 }
-                let book = &mut locked(&self.books).rules;
-                book.count_slice(file, took);
-                book.entry(file).sliced(slice, found, now, took);
+                let cache = &mut locked(&self.shared_state).rules;
+                cache.count_slice(file, took);
+                cache.entry(file).sliced(slice, found, now, took);
             }
             Ok((
                 u32::try_from(consoles).unwrap_or(u32::MAX),
@@ -190,9 +190,9 @@ impl PgStore {
             ))
         };
         let (consoles, took) = self
-            .read_beside(kept, time, "checking older rows", work)
+            .read_in_background(kept, time, "checking older rows", work)
             .await?;
-        locked(&self.books).rules.spent += took;
+        locked(&self.shared_state).rules.spent += took;
         let shares = consoles.clamp(1, MOST_CONSOLES).saturating_mul(BUDGET);
         Ok(Background::Worked {
             rest: took

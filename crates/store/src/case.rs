@@ -7,10 +7,10 @@ use serde_json::Value;
 
 use super::connect::Asking;
 use super::known::Known;
-use super::poll::doubt;
+use super::poll::data_warning;
 use super::postgres::PgStore;
 use super::reading::{Ahead, Given, Reading, Then};
-use mapping::question::Question;
+use mapping::named_query::NamedQuery;
 use monitor::store_error::StoreError;
 use payments::evidence::Evidence;
 use payments::ids::{ProviderName, RecordId};
@@ -39,24 +39,24 @@ impl PgStore {
                 reading,
             };
             let mut case = read(asking, id, &self.known_of(id)).await?;
-            let doubts = doubt::about_rows(&self.books, asking).await;
+            let warnings = data_warning::about_rows(&self.shared_state, asking).await;
             case.cut.extend(
-                doubts
+                warnings
                     .iter()
                     .map(|what| what.trim_end_matches('.').to_owned()),
             );
             Ok(case)
         };
         let rows = bound.request(
-            Question::Case,
+            NamedQuery::Case,
             &self.known_of(id).operation(id, MOST_CASE_ROWS),
         );
         let ahead = Ahead::new(
-            rows.into_iter().chain([doubt::request(&bound)]),
+            rows.into_iter().chain([data_warning::request(&bound)]),
             Then::Continue,
         );
         let mut case = self
-            .at_desk_with(self.options.read_within, "reading the case", ahead, work)
+            .read_interactive_with(self.options.read_within, "reading the case", ahead, work)
             .await?;
         // What the service really does goes before what it promises.
         case.retention_s = case.retention_s.or(self.options.policy.rules.retention_s);
@@ -72,8 +72,8 @@ impl PgStore {
     pub async fn sees_all_rows(&self) -> Result<(), StoreError> {
         let bound = self.bound().await?;
         let work = async |reading: &mut Reading| {
-            Ok(doubt::about_rows(
-                &self.books,
+            Ok(data_warning::about_rows(
+                &self.shared_state,
                 &mut Asking {
                     bound: &bound,
                     reading,
@@ -81,15 +81,15 @@ impl PgStore {
             )
             .await)
         };
-        let ahead = Ahead::new([doubt::request(&bound)], Then::Commit);
-        let doubts = self
-            .at_desk_with(self.options.read_within, "checking the server", ahead, work)
+        let ahead = Ahead::new([data_warning::request(&bound)], Then::Commit);
+        let warnings = self
+            .read_interactive_with(self.options.read_within, "checking the server", ahead, work)
             .await?;
-        if doubts.is_empty() {
+        if warnings.is_empty() {
             Ok(())
         } else {
             Err(StoreError::CannotAnswer {
-                why: doubts.join(" "),
+                why: warnings.join(" "),
             })
         }
     }
@@ -112,7 +112,7 @@ impl PgStore {
 async fn read(asking: &mut Asking<'_>, id: &RecordId, known: &Known) -> Result<Case, StoreError> {
     let mut case = sorted(
         asking
-            .ask(Question::Case, &known.operation(id, MOST_CASE_ROWS))
+            .ask(NamedQuery::Case, &known.operation(id, MOST_CASE_ROWS))
             .await?,
     );
     (case.now, case.order_paid) = (
@@ -133,13 +133,13 @@ async fn read(asking: &mut Asking<'_>, id: &RecordId, known: &Known) -> Result<C
         ));
     }
     let bound = asking.bound;
-    let stored = |key| bound.request(Question::Evidence, &Given::record(key, EVIDENCE));
+    let stored = |key| bound.request(NamedQuery::Evidence, &Given::record(key, EVIDENCE));
     let requests: Vec<_> = keys.iter().take(KEYS).filter_map(stored).collect();
     asking.prefetch(requests, Then::Commit).await;
     for key in keys.iter().take(KEYS) {
         // Without schema `unstuck` nobody stored any: the provider was not asked.
         let evidence: Vec<Evidence> = asking
-            .any(Question::Evidence, &Given::record(key, EVIDENCE))
+            .any(NamedQuery::Evidence, &Given::record(key, EVIDENCE))
             .await?;
         for one in evidence.iter().rev() {
             case.add_look_up(key, one);
@@ -149,9 +149,9 @@ async fn read(asking: &mut Asking<'_>, id: &RecordId, known: &Known) -> Result<C
 }
 
 /// A row of a source; without one, that the source is there.
-type Told = (String, Option<Value>);
+type SourceRow = (String, Option<Value>);
 
-fn sorted(rows: Vec<Told>) -> Case {
+fn sorted(rows: Vec<SourceRow>) -> Case {
     let mut sources: BTreeMap<String, Vec<Value>> = BTreeMap::new();
     for (source, data) in rows {
         let all = sources.entry(source).or_default();
@@ -231,7 +231,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_source_without_rows_is_there_and_one_that_is_not_told_of_is_not() {
+    fn a_source_without_rows_is_there_and_one_that_is_not_reported_is_not() {
         let case = sorted(vec![
             ("payment".to_owned(), None),
             ("record".to_owned(), Some(json!({"key": "k"}))),
@@ -242,7 +242,7 @@ mod tests {
     }
 
     #[test]
-    fn what_cannot_be_read_is_said_and_an_impossible_time_is_not_known() {
+    fn what_cannot_be_read_is_reported_and_an_impossible_time_is_not_known() {
         let case = sorted(vec![
             (
                 "record".to_owned(),

@@ -4,7 +4,7 @@
 use super::postgres::PgStore;
 use super::reading::Given;
 use guard::chain::ChainRow;
-use mapping::question::Question;
+use mapping::named_query::NamedQuery;
 use monitor::store_error::StoreError;
 use payments::ids::LogId;
 use payments::time::Instant;
@@ -32,7 +32,7 @@ impl PgStore {
             Given::Int(after.map_or(i64::MIN, |id| id.0)),
             Given::Int(PAGE),
         ];
-        let (rows, at) = self.ask::<ChainRow>(Question::Chain, &given).await?;
+        let (rows, at) = self.ask::<ChainRow>(NamedQuery::Chain, &given).await?;
         Ok(ChainPage {
             next: rows.last().map(|row| row.id),
             rows,

@@ -1,7 +1,7 @@
 //! Interprets the errors of Citus. Queries that it refuses to plan are turned off.
 
+use mapping::named_query::NamedQuery;
 use mapping::profile::{Installed, Profile};
-use mapping::question::Question;
 use monitor::store_error::StoreError;
 
 pub(super) const CANNOT_RUN: &str = "Citus cannot run this query";
@@ -43,11 +43,11 @@ pub(super) fn is_login_refused(message: &str) -> bool {
 /// The signals and what people wrote stay NOT KNOWN: without them nothing is OK.
 pub(super) fn turn_off_refused(profile: &mut Profile) {
     let may_be_off =
-        |question: Question| question != Question::Pulse && question.needs() == Installed::No;
+        |query: NamedQuery| query != NamedQuery::Pulse && query.needs() == Installed::No;
     for (_, statement) in profile
-        .questions
+        .queries
         .iter_mut()
-        .filter(|(question, _)| may_be_off(**question))
+        .filter(|(query, _)| may_be_off(**query))
     {
         if let Some(why) = statement.as_ref().err().and_then(refusal) {
             *statement = Err(StoreError::CannotAnswer { why });

@@ -19,8 +19,8 @@ use guard::action::Request;
 use guard::server::{DisabledQuery, DisabledReason, ServerFacts};
 use mapping::calls;
 use mapping::install::Generated;
+use mapping::named_query::NamedQuery;
 use mapping::profile::{Installed, NOT_INSTALLED, Profile, UPGRADE};
-use mapping::question::Question;
 use mapping::statement::Checked;
 use mapping::{Schema, WriteSupport};
 use monitor::store_error::StoreError;
@@ -68,21 +68,21 @@ impl Asking<'_> {
 
     pub(super) async fn ask<T: Field>(
         &mut self,
-        question: Question,
+        query: NamedQuery,
         given: &[Given],
     ) -> Result<Vec<T>, StoreError> {
         self.reading
-            .ask(self.bound.profile.question(question)?, given)
+            .ask(self.bound.profile.query(query)?, given)
             .await
     }
 
     /// Runs a query. One that is turned off returns no rows, and any other failure is an error.
     pub(super) async fn any<T: Field>(
         &mut self,
-        question: Question,
+        query: NamedQuery,
         given: &[Given],
     ) -> Result<Vec<T>, StoreError> {
-        match self.ask(question, given).await {
+        match self.ask(query, given).await {
             Err(StoreError::CannotAnswer { .. }) => Ok(Vec::new()),
             other => other,
         }
@@ -91,10 +91,10 @@ impl Asking<'_> {
     /// A failure is an answer.
     pub(super) async fn panel<T: Field>(
         &mut self,
-        question: Question,
+        query: NamedQuery,
         given: &[Given],
     ) -> Answer<Vec<T>> {
-        let rows = self.ask(question, given).await;
+        let rows = self.ask(query, given).await;
         self.answer(rows)
     }
 
@@ -185,7 +185,7 @@ pub(super) async fn glance(
 }
 
 /// Checks every query against the tables, and finds out whether changes are allowed.
-pub(super) async fn look_around(
+pub(super) async fn inspect(
     options: &StoreOptions,
     reading: &mut Reading,
 ) -> Result<Bound, StoreError> {
@@ -202,7 +202,7 @@ pub(super) async fn look_around(
         reading,
     };
     let environment = asking
-        .ask(Question::Environment, &[])
+        .ask(NamedQuery::Environment, &[])
         .await
         .map(|mut named| named.pop());
     bound.facts.excess_rights = rights::read(&mut asking).await;
@@ -234,8 +234,8 @@ pub(super) async fn look_around(
 
 impl Bound {
     /// Returns the request for a query, or `None` if the query cannot run here.
-    pub(super) fn request(&self, question: Question, given: &[Given]) -> Option<reading::Request> {
-        let checked = self.profile.question(question).ok()?;
+    pub(super) fn request(&self, query: NamedQuery, given: &[Given]) -> Option<reading::Request> {
+        let checked = self.profile.query(query).ok()?;
         Some(reading::Request::rows(checked, given))
     }
 
@@ -245,8 +245,8 @@ impl Bound {
             reading::Request::own(DENIED, &[]),
             reading::Request::own(operator_role::QUERY, &[]),
         ];
-        requests.extend(self.request(Question::Environment, &[]));
-        requests.extend(self.request(Question::Rights, &[]));
+        requests.extend(self.request(NamedQuery::Environment, &[]));
+        requests.extend(self.request(NamedQuery::Rights, &[]));
         if self.version == SchemaVersion::Current {
             requests.push(reading::Request::own(MAPPING, &[]));
             let calls = calls::CALLS.iter().filter_map(|name| self.call(name).ok());
@@ -261,7 +261,7 @@ impl Bound {
 
     /// The statement that calls a guarded function, or why it is not called on these tables.
     pub(super) fn call(&self, name: &str) -> Result<Checked, String> {
-        match self.profile.question(Question::Reports) {
+        match self.profile.query(NamedQuery::Reports) {
             Err(StoreError::CannotAnswer { why }) if name == "do_settle" => Err(format!(
                 "Settlement reports cannot be used: {}.",
                 why.trim_end_matches('.')
@@ -273,7 +273,7 @@ impl Bound {
     /// Lists the features besides queries that are turned off.
     fn list_off(&mut self) {
         let off = |name: &str, why: &str| DisabledQuery {
-            question: name.to_owned(),
+            query: name.to_owned(),
             why: why.to_owned(),
             lack: DisabledReason::Off,
         };
@@ -310,7 +310,7 @@ impl Bound {
         } else {
             Vec::new()
         };
-        let queries = self.profile.questions.values().flatten();
+        let queries = self.profile.queries.values().flatten();
         let queries = queries.map(|checked| reading::Request::plan(checked, &[]));
         let rules = self
             .profile
@@ -322,12 +322,12 @@ impl Bound {
         reading.prefetch(ahead).await;
         let sql = Arc::make_mut(&mut self.facts.sql);
         let is_older = matches!(self.version, SchemaVersion::Older(_));
-        for (question, statement) in &mut self.profile.questions {
+        for (query, statement) in &mut self.profile.queries {
             if let Ok(checked) = statement {
                 match reading.plan(checked).await {
                     Ok(_) => drop(sql.insert(checked.file().to_owned(), checked.shared_sql())),
                     Err(StoreError::Database { .. } | StoreError::Contract { .. })
-                        if is_older && question.needs() > Installed::No =>
+                        if is_older && query.needs() > Installed::No =>
                     {
                         *statement = Err(StoreError::CannotAnswer {
                             why: UPGRADE.to_owned(),
@@ -348,21 +348,21 @@ impl Bound {
         if self.server.citus {
             citus::turn_off_refused(&mut self.profile);
         }
-        let questions = self
+        let named_queries = self
             .profile
-            .questions
+            .queries
             .iter()
-            .map(|(question, asked)| (question.word(), asked.as_ref().err()));
+            .map(|(query, asked)| (query.as_str(), asked.as_ref().err()));
         let rules = self
             .profile
             .rules
             .iter()
             .map(|file| (file.rule.id.as_str(), file.unfit.as_ref()));
-        let troubles = questions
+        let troubles = named_queries
             .chain(rules)
             .filter_map(|(name, why)| Some((name.to_owned(), why?)));
         self.standing = Standing::Whole;
-        for (question, why) in troubles {
+        for (query, why) in troubles {
             self.standing = self.standing.max(match why {
                 StoreError::TimedOut { .. } | StoreError::Unreachable { .. } => Standing::CutShort,
                 StoreError::Contract { .. }
@@ -377,7 +377,7 @@ impl Bound {
                 DisabledReason::Failed
             };
             self.facts.off.push(DisabledQuery {
-                question,
+                query,
                 why: why.to_string(),
                 lack,
             });

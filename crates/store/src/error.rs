@@ -12,14 +12,14 @@ use monitor::store_error::StoreError;
 /// Converts an sqlx error. `what` names the operation, such as `get_stuck` or `connecting`.
 pub(super) fn meaning(error: &sqlx::Error, what: &str) -> StoreError {
     tracing::warn!(what, error = %error, "the database returned an error");
-    if let Some(said) = error.as_database_error() {
+    if let Some(reported) = error.as_database_error() {
         if is_about_another_server(error) {
-            let meaning = if citus::is_login_refused(said.message()) {
-                format!("{what}: {}: {}", citus::LOGIN_REFUSED, said.message())
+            let meaning = if citus::is_login_refused(reported.message()) {
+                format!("{what}: {}: {}", citus::LOGIN_REFUSED, reported.message())
             } else {
                 format!(
                     "{what}: a server that holds part of the tables is unreachable: {}",
-                    said.message()
+                    reported.message()
                 )
             };
             return StoreError::Database {
@@ -27,7 +27,7 @@ pub(super) fn meaning(error: &sqlx::Error, what: &str) -> StoreError {
                 meaning,
             };
         }
-        return database(said, what);
+        return database(reported, what);
     }
     let how = if let sqlx::Error::Io(why) = error {
         format!(" ({})", why.kind())
@@ -40,8 +40,8 @@ pub(super) fn meaning(error: &sqlx::Error, what: &str) -> StoreError {
 }
 
 /// Converts an error that the server reported.
-fn database(said: &dyn DatabaseError, what: &str) -> StoreError {
-    let code = said.code().unwrap_or_default();
+fn database(reported: &dyn DatabaseError, what: &str) -> StoreError {
+    let code = reported.code().unwrap_or_default();
     let timed_out = |why: &str| StoreError::TimedOut {
         what: format!("{what}: {why}"),
     };
@@ -53,7 +53,7 @@ fn database(said: &dyn DatabaseError, what: &str) -> StoreError {
         "55P03" => timed_out("another session holds a lock on the table"),
         "25P03" => timed_out("the transaction was idle for too long"),
         "42501" => StoreError::Denied {
-            what: format!("{what}: {}", said.message()),
+            what: format!("{what}: {}", reported.message()),
         },
         "53300" => unreachable("the server has no free connection slot"),
         "57P01" => unreachable("the server closed the connection"),
@@ -61,7 +61,7 @@ fn database(said: &dyn DatabaseError, what: &str) -> StoreError {
         "57P03" => unreachable("the server is starting up"),
         other if other.starts_with("08") => unreachable("the connection was lost"),
         "XX000"
-            if said
+            if reported
                 .message()
                 .contains("citus.max_intermediate_result_size") =>
         {
@@ -73,9 +73,9 @@ fn database(said: &dyn DatabaseError, what: &str) -> StoreError {
                 ),
             }
         }
-        "XX000" if citus::is_refusal(said.message()) => StoreError::Database {
+        "XX000" if citus::is_refusal(reported.message()) => StoreError::Database {
             sqlstate: code.to_string(),
-            meaning: format!("{what}: {}: {}", citus::CANNOT_RUN, said.message()),
+            meaning: format!("{what}: {}: {}", citus::CANNOT_RUN, reported.message()),
         },
         other => {
             // Messages of these classes name objects and settings. Others may quote a customer's
@@ -83,7 +83,7 @@ fn database(said: &dyn DatabaseError, what: &str) -> StoreError {
             let words = ["0A", "25", "42", "53", "54"]
                 .iter()
                 .any(|class| other.starts_with(class))
-                .then(|| said.message());
+                .then(|| reported.message());
             let words = words.map(|words| format!(": {words}")).unwrap_or_default();
             StoreError::Database {
                 sqlstate: other.to_owned(),
@@ -153,11 +153,13 @@ pub(super) fn is_lost(error: &sqlx::Error) -> bool {
 /// Whether the server lost its own connection to a shard. An error that ends our connection is
 /// FATAL, or a pooler's 08P01.
 pub(super) fn is_about_another_server(error: &sqlx::Error) -> bool {
-    let said = error
+    let reported = error
         .as_database_error()
-        .and_then(|said| said.try_downcast_ref::<PgDatabaseError>());
+        .and_then(|reported| reported.try_downcast_ref::<PgDatabaseError>());
     is_lost(error)
-        && said.is_some_and(|said| said.severity() == PgSeverity::Error && said.code() != "08P01")
+        && reported.is_some_and(|reported| {
+            reported.severity() == PgSeverity::Error && reported.code() != "08P01"
+        })
 }
 
 /// Whether tables, columns or types changed after the statement was prepared. A missing privilege
@@ -193,7 +195,7 @@ mod tests {
 
     #[test]
     fn a_missing_right_comes_with_its_grant() {
-        let told = |what: &str| {
+        let received = |what: &str| {
             with_grant(
                 StoreError::Denied {
                     what: what.to_owned(),
@@ -203,24 +205,25 @@ mod tests {
             )
             .to_string()
         };
-        let table = told("get_stuck: permission denied for table Payments");
+        let table = received("get_stuck: permission denied for table Payments");
         assert!(
             table.ends_with("GRANT SELECT ON \"Payments\" TO \"on-call\""),
             "{table}"
         );
         assert!(
-            told("x: permission denied for schema shop").contains("GRANT USAGE ON SCHEMA shop TO")
+            received("x: permission denied for schema shop")
+                .contains("GRANT USAGE ON SCHEMA shop TO")
         );
         assert!(
-            told("x: permission denied for function do_note")
+            received("x: permission denied for function do_note")
                 .contains("GRANT unstuck_operator_eu TO")
         );
-        assert!(!told("x: must be owner").contains("GRANT"));
+        assert!(!received("x: must be owner").contains("GRANT"));
         for catalogue in ["table pg_authid", "view pg_shadow", "schema pg_toast"] {
-            let said = told(&format!("x: permission denied for {catalogue}"));
+            let reported = received(&format!("x: permission denied for {catalogue}"));
             assert!(
-                said.contains(catalogue) && !said.contains("GRANT"),
-                "{said}"
+                reported.contains(catalogue) && !reported.contains("GRANT"),
+                "{reported}"
             );
         }
     }

@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 use super::postgres::PgStore;
 use super::reading::Given;
 use crate::rows;
-use mapping::question::Question;
+use mapping::named_query::NamedQuery;
 
 /// The number of actions that one report can cover.
 pub const MOST_ACTIONS: usize = 100_000;
@@ -39,12 +39,12 @@ impl PgStore {
     pub async fn applied(&self, steps: &[SavedStep]) -> Result<BTreeSet<PlanHash>, StoreError> {
         let named = |step: &SavedStep| json!({ "scope": step.id.scope, "key": step.id.key, "hash": step.hash, "since": step.planned_at });
         let given = [Given::json(&steps.iter().map(named).collect::<Value>())];
-        let (mut intents, _) = self.ask::<Intent>(Question::Applied, &given).await?;
+        let (mut intents, _) = self.ask::<Intent>(NamedQuery::Applied, &given).await?;
         let open = intents.iter().filter(|intent| !intent.is_done);
         let open: Vec<LogId> = open.map(|intent| intent.id).collect();
         if !open.is_empty() {
             self.close_intents(&open).await?;
-            intents = self.ask(Question::Applied, &given).await?.0;
+            intents = self.ask(NamedQuery::Applied, &given).await?.0;
         }
         if let Some(open) = intents.iter().find(|intent| !intent.is_done) {
             let why = format!(
@@ -68,7 +68,7 @@ impl PgStore {
             ticket.map_or(Given::Null, |ticket| Given::Text(ticket.to_owned())),
             Given::int(MOST_ACTIONS),
         ];
-        let (actions, _) = self.ask(Question::Actions, &given).await?;
+        let (actions, _) = self.ask(NamedQuery::Actions, &given).await?;
         if actions.len() >= MOST_ACTIONS {
             let what =
                 format!("the range has {MOST_ACTIONS} or more actions. Choose a shorter one");
@@ -80,6 +80,6 @@ impl PgStore {
     /// Returns the deploys and other changes since a time.
     pub async fn changes_since(&self, since: Instant) -> Result<Vec<ChangeEvent>, StoreError> {
         let given = [Given::At(since), Given::Int(MOST_CHANGES)];
-        Ok(self.ask(Question::Changes, &given).await?.0)
+        Ok(self.ask(NamedQuery::Changes, &given).await?.0)
     }
 }

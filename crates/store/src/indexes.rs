@@ -11,7 +11,7 @@ impl PgStore {
         let bound = self.bound().await?;
         let work =
             async |reading: &mut Reading| mapping::missing_indexes(&bound.schema, reading).await;
-        self.at_desk(self.options.read_within, "checking the indexes", work)
+        self.read_interactive(self.options.read_within, "checking the indexes", work)
             .await
     }
 }

@@ -148,12 +148,12 @@ pub async fn roles(options: &StoreOptions) -> Result<String, StoreError> {
     ask(options, ROLES).await
 }
 
-async fn ask<T>(options: &StoreOptions, question: &'static str) -> Result<T, StoreError>
+async fn ask<T>(options: &StoreOptions, query: &'static str) -> Result<T, StoreError>
 where
     T: for<'r> Decode<'r, Postgres> + Type<Postgres> + Send + Unpin,
 {
     let mut session = options.open(INSTALLER).await?;
-    let asked = sqlx::query_scalar(question)
+    let asked = sqlx::query_scalar(query)
         .fetch_one(&mut session.connection)
         .await;
     session.close().await;
@@ -178,7 +178,7 @@ pub async fn apply(
         connection.execute(sqlx::raw_sql(scripted(script))).await?;
         let name = sqlx::query(NAME)
             .bind(&environment.name)
-            .bind(environment.kind.word());
+            .bind(environment.kind.as_str());
         name.execute(&mut *connection).await?;
         connection.execute("COMMIT").await
     };

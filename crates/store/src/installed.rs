@@ -57,7 +57,7 @@ impl PgStore {
             reading.own::<(String, String)>(FOUND, &given).await
         };
         Ok(self
-            .at_desk(self.options.audit_within, "checking schema unstuck", work)
+            .read_interactive(self.options.audit_within, "checking schema unstuck", work)
             .await?
             .into_iter()
             .collect())

@@ -17,7 +17,7 @@ impl PgStore {
         &self,
         tables: &[&str],
     ) -> Result<BTreeMap<String, BTreeSet<String>>, StoreError> {
-        self.at_desk(
+        self.read_interactive(
             self.options.read_within,
             "reading the catalogue",
             async |reading| mapping::columns_of(tables, reading).await,

@@ -5,18 +5,20 @@ use std::collections::BTreeSet;
 use serde::Serialize;
 use serde_json::{Value, json};
 
-use super::act::call::{Answered, Word, call};
+use super::act::call::{Answered, CallOutcome, call};
 use super::act::ready;
 use super::locked;
 use super::options::Server;
 use super::postgres::PgStore;
 use super::reading::Given;
 use mapping::Mapping;
-use mapping::question::Question;
+use mapping::named_query::NamedQuery;
 use monitor::store_error::StoreError;
 use payments::evidence::{Class, Observed};
 use payments::ids::{OrderId, PaymentId, ProviderName, ProviderRef};
-use payments::live::{FindingKey, KeyFormat, Matches, OpenPayments, PaymentRow, RowGroup, State};
+use payments::live::{
+    FindingKey, KeyFormat, Matches, OpenPayments, PaymentRow, ReconciliationState, RowGroup,
+};
 use payments::query::Window;
 use payments::time::Instant;
 use triage::case::OrderPaid;
@@ -26,7 +28,7 @@ const MOST_ROWS: usize = 20_000;
 
 /// A charge as `get_booked` takes it.
 #[derive(Serialize)]
-struct Wanted<'c> {
+struct ChargeToMatch<'c> {
     n: usize,
     refs: Vec<&'c ProviderRef>,
     payment: Option<&'c PaymentId>,
@@ -52,7 +54,7 @@ impl PgStore {
 
     /// Returns the rows that the ids of these charges lead to, and the database's time.
     pub async fn matches(&self, charges: &[Observed]) -> Result<(Matches, Instant), StoreError> {
-        let wanted = charges.iter().enumerate().map(|(n, charge)| Wanted {
+        let wanted = charges.iter().enumerate().map(|(n, charge)| ChargeToMatch {
             n,
             refs: charge
                 .aliases
@@ -63,9 +65,9 @@ impl PgStore {
             order: charge.order.as_ref(),
             is_refunded: charge.class != Class::Succeeded || charge.money.refunded > Some(0),
         });
-        let wanted: Vec<Wanted<'_>> = wanted.collect();
+        let wanted: Vec<ChargeToMatch<'_>> = wanted.collect();
         let given = [Given::json(&wanted), Given::int(MOST_ROWS)];
-        let (rows, at) = self.ask(Question::Booked, &given).await?;
+        let (rows, at) = self.ask(NamedQuery::Booked, &given).await?;
         let matches = Matches {
             rows: complete(rows, "belong to these charges")?,
             paid_once: self.bound().await?.profile.order_paid == OrderPaid::Once,
@@ -84,7 +86,7 @@ impl PgStore {
             Given::At(window.to),
             Given::int(most),
         ];
-        Ok(self.ask(Question::PaidRows, &given).await?.0)
+        Ok(self.ask(NamedQuery::PaidRows, &given).await?.0)
     }
 
     /// Returns all paid payments of a time.
@@ -96,18 +98,18 @@ impl PgStore {
     /// Returns the newest unfinished payments that store a provider's id.
     pub async fn open_rows(&self, since: Instant) -> Result<Vec<PaymentRow>, StoreError> {
         let given = [Given::At(since), Given::Int(self.options.page)];
-        Ok(self.ask(Question::OpenRows, &given).await?.0)
+        Ok(self.ask(NamedQuery::OpenRows, &given).await?.0)
     }
 
     pub async fn row_groups(&self, since: Instant) -> Result<Vec<RowGroup>, StoreError> {
         let given = [Given::At(since), Given::int(MOST_ROWS)];
-        let (groups, _) = self.ask(Question::RowGroups, &given).await?;
+        let (groups, _) = self.ask(NamedQuery::RowGroups, &given).await?;
         complete(groups, "differ in method and account")
     }
 
     /// Tells the polls which open payments need no alarm. Without a comparison, all count.
     pub fn set_open_payments(&self, provider: &ProviderName, open: Option<OpenPayments>) {
-        let compared = &mut locked(&self.books).compared;
+        let compared = &mut locked(&self.shared_state).compared;
         match open {
             Some(open) => compared.insert(provider.clone(), open),
             None => compared.remove(provider),
@@ -120,7 +122,7 @@ impl PgStore {
         keys: &[FindingKey],
     ) -> Result<BTreeSet<FindingKey>, StoreError> {
         let given = [Given::Texts(keys.iter().map(ToString::to_string).collect())];
-        match self.ask::<String>(Question::Acknowledged, &given).await {
+        match self.ask::<String>(NamedQuery::Acknowledged, &given).await {
             Ok((found, _)) => Ok(found.into_iter().map(FindingKey::new).collect()),
             Err(StoreError::CannotAnswer { .. }) => Ok(BTreeSet::new()),
             Err(error) => Err(error),
@@ -128,23 +130,28 @@ impl PgStore {
     }
 
     /// Reads a stored state. One that this version cannot read counts as none.
-    pub async fn live_state(&self, key: &str) -> Result<Option<State>, StoreError> {
+    pub async fn live_state(&self, key: &str) -> Result<Option<ReconciliationState>, StoreError> {
         let given = [Given::Text(key.to_owned())];
-        let (mut found, _) = self.ask::<Value>(Question::LiveState, &given).await?;
+        let (mut found, _) = self.ask::<Value>(NamedQuery::LiveState, &given).await?;
         Ok(found
             .pop()
             .and_then(|state| serde_json::from_value(state).ok()))
     }
 
     /// Stores a state in schema `unstuck`, if this login may.
-    pub async fn save_live_state(&self, key: &str, state: &State) -> Result<(), StoreError> {
+    pub async fn save_live_state(
+        &self,
+        key: &str,
+        state: &ReconciliationState,
+    ) -> Result<(), StoreError> {
         let mut line = ready(self).await?;
         let order = json!({ "key": key, "state": state });
         let answer = call(self, &mut line, "do_save_live_state", order).await;
         line.close().await;
         match answer? {
             Answered {
-                word: Word::Done, ..
+                word: CallOutcome::Done,
+                ..
             } => Ok(()),
             Answered { why, .. } => Err(StoreError::CannotAnswer {
                 why: why.unwrap_or_default(),

@@ -5,7 +5,7 @@
 //! for the hour of requests before startup, which `background` reads.
 
 mod counts;
-pub(super) mod doubt;
+pub(super) mod data_warning;
 mod lists;
 pub(super) mod rates;
 pub(super) mod rules;
@@ -22,7 +22,7 @@ use super::options::StoreOptions;
 use super::reading::{Ahead, Given, Request, Then, only};
 use super::{clock, locked, rows};
 use guard::approval::MOST_DECISIONS;
-use mapping::question::Question;
+use mapping::named_query::NamedQuery;
 use monitor::backlog::MOST_ROWS;
 use monitor::snapshot::{Attention, Cost, Snapshot};
 
@@ -31,10 +31,10 @@ use lists::{ListQuery, Lists};
 use payments::ids::ProviderName;
 use payments::live::OpenPayments;
 use payments::time::Seconds;
-use rates::RatesBook;
-use rules::RuleBook;
+use rates::RatesCache;
+use rules::RuleCache;
 
-pub use doubt::MOST_REPLICA_LAG;
+pub use data_warning::MOST_REPLICA_LAG;
 
 /// How often the slower panels are asked.
 const SLOW: Duration = Duration::from_secs(5);
@@ -76,18 +76,18 @@ pub(super) struct PollState {
 
 /// What polls and the work beside them share.
 #[derive(Default)]
-pub(super) struct Books {
-    pub(super) rates: RatesBook,
-    pub(super) rules: RuleBook,
+pub(super) struct SharedState {
+    pub(super) rates: RatesCache,
+    pub(super) rules: RuleCache,
     pub(super) attention: Attention,
     /// What each provider's live reconciliation knows about open payments.
     pub(super) compared: BTreeMap<ProviderName, OpenPayments>,
     /// Whether a change was sent since the last poll, which then reads everything again.
     pub(super) has_written: bool,
-    server: doubt::Server,
+    server: data_warning::Server,
 }
 
-impl Books {
+impl SharedState {
     fn open_payments(&self) -> Option<OpenPayments> {
         self.compared.values().cloned().reduce(|mut all, one| {
             all.merge(one);
@@ -97,7 +97,7 @@ impl Books {
 
     /// Forgets what hangs on one particular server: watermarks, and what was read.
     pub(super) fn begin_again(&mut self) {
-        self.rates = RatesBook::default();
+        self.rates = RatesCache::default();
         self.rules.begin_again();
         self.server.clocks = None;
     }
@@ -114,14 +114,14 @@ impl Start {
     pub(super) fn new(
         options: &StoreOptions,
         state: &PollState,
-        books: &Mutex<Books>,
+        shared_state: &Mutex<SharedState>,
         listed: Rows,
     ) -> Self {
-        let books = locked(books);
-        let open_payments = books.open_payments();
+        let shared_state = locked(shared_state);
+        let open_payments = shared_state.open_payments();
         let counting = CountQuery::new(
             options,
-            books.attention,
+            shared_state.attention,
             state.counts.as_ref(),
             open_payments.as_ref(),
         );
@@ -136,7 +136,7 @@ impl Start {
     pub(super) fn requests(&self, bound: &Bound) -> Ahead {
         let counts = self.counting.first_request(bound);
         Ahead::new(
-            [doubt::request(bound)].into_iter().chain(counts),
+            [data_warning::request(bound)].into_iter().chain(counts),
             Then::Continue,
         )
     }
@@ -146,7 +146,7 @@ impl Start {
 pub(super) async fn poll(
     options: &StoreOptions,
     state: &mut PollState,
-    books: &Mutex<Books>,
+    shared_state: &Mutex<SharedState>,
     asking: &mut Asking<'_>,
     start: Start,
 ) -> Snapshot {
@@ -158,7 +158,7 @@ pub(super) async fn poll(
     if listed == Rows::All {
         *state = PollState::default();
     }
-    if std::mem::take(&mut locked(books).has_written) {
+    if std::mem::take(&mut locked(shared_state).has_written) {
         state.slow = None;
         state.counts = None;
         state.breaks = None;
@@ -167,8 +167,11 @@ pub(super) async fn poll(
     let spent_before = asking.reading.spent;
     let db_now = asking.reading.now;
     let profile = &asking.bound.profile;
-    let doubt::Doubts { behind, mut doubts } = doubt::read(books, asking).await;
-    doubts.extend(asking.bound.schema.mapping().doubts());
+    let data_warning::DataWarnings {
+        behind,
+        mut warnings,
+    } = data_warning::read(shared_state, asking).await;
+    warnings.extend(asking.bound.schema.mapping().warnings());
     let counts = counting.read(asking, state.counts.take()).await;
     state.counts = counts.as_ref().ok().cloned();
     let lines = counts.map(|counts| counts.lines);
@@ -180,7 +183,7 @@ pub(super) async fn poll(
         .ok()
         .and_then(|(_, at_risk)| at_risk.clone());
     let pulse = asking.answer(counted.map(|(pulse, _)| pulse));
-    let attention = locked(books).attention;
+    let attention = locked(shared_state).attention;
     let all_rows = i64::try_from(MOST_ROWS).unwrap_or(i64::MAX);
     let (later, pages) = match attention {
         _ if listed == Rows::All => (Duration::ZERO, all_rows..=all_rows),
@@ -209,7 +212,11 @@ pub(super) async fn poll(
     if current.is_none() {
         due.extend(query.requests(asking.bound));
     }
-    due.extend(rates::next_request(asking.bound, books, options.rates_back));
+    due.extend(rates::next_request(
+        asking.bound,
+        shared_state,
+        options.rates_back,
+    ));
     if kept_slow.is_none() {
         due.extend(slow_queries.requests(asking.bound));
     }
@@ -219,7 +226,7 @@ pub(super) async fn poll(
         None => query.read(asking).await,
     };
     let Lists { stuck, unknown, .. } = state.lists.insert(lists).clone();
-    let rates = rates::tail(asking, books, options.rates_back).await;
+    let rates = rates::tail(asking, shared_state, options.rates_back).await;
     let rates = asking.answer(rates);
     let (due, slow) = match kept_slow {
         Some(known) => known,
@@ -229,11 +236,12 @@ pub(super) async fn poll(
         ),
     };
     state.slow = Some((due, slow.clone()));
-    rules::windows(&options.policy.rules, asking, books).await;
-    let rules =
-        locked(books)
-            .rules
-            .reports(&profile.rules, &profile.rules_off, &options.policy.rules);
+    rules::windows(&options.policy.rules, asking, shared_state).await;
+    let rules = locked(shared_state).rules.reports(
+        &profile.rules,
+        &profile.rules_off,
+        &options.policy.rules,
+    );
     let spent = asking.reading.spent.saturating_sub(spent_before);
     let millis = u64::try_from(spent.as_millis()).unwrap_or(u64::MAX);
     let (cost, signals_off) = (
@@ -246,7 +254,7 @@ pub(super) async fn poll(
     Snapshot {
         db_now,
         behind,
-        warnings: doubts,
+        warnings,
         signals: pulse,
         signals_off,
         at_risk,
@@ -290,20 +298,20 @@ impl SlowQueries {
     }
 
     fn requests(&self, bound: &Bound) -> Vec<Request> {
-        let queries: [(Question, &[Given]); 9] = [
-            (Question::Recoverer, &[]),
-            (Question::Reports, &self.page),
-            (Question::Providers, &self.providers),
-            (Question::Offenders, &self.offenders),
-            (Question::Changes, &self.changes),
-            (Question::Log, &self.log),
-            (Question::Approvals, &self.approvals),
-            (Question::Requests, &self.decisions),
-            (Question::HandedOver, &self.page),
+        let queries: [(NamedQuery, &[Given]); 9] = [
+            (NamedQuery::Recoverer, &[]),
+            (NamedQuery::Reports, &self.page),
+            (NamedQuery::Providers, &self.providers),
+            (NamedQuery::Offenders, &self.offenders),
+            (NamedQuery::Changes, &self.changes),
+            (NamedQuery::Log, &self.log),
+            (NamedQuery::Approvals, &self.approvals),
+            (NamedQuery::Requests, &self.decisions),
+            (NamedQuery::HandedOver, &self.page),
         ];
         queries
             .into_iter()
-            .filter_map(|(question, given)| bound.request(question, given))
+            .filter_map(|(query, given)| bound.request(query, given))
             .collect()
     }
 
@@ -313,19 +321,19 @@ impl SlowQueries {
         options: &StoreOptions,
         state: &mut PollState,
     ) -> Snapshot {
-        let recoverer = asking.ask(Question::Recoverer, &[]).await.and_then(only);
+        let recoverer = asking.ask(NamedQuery::Recoverer, &[]).await.and_then(only);
         let reconciliation = settlement::read(asking, options, &mut state.breaks).await;
         let guesses = asking.bound.schema.mapping().guesses();
         Snapshot {
             recoverer: asking.answer(recoverer),
             reconciliation: asking.answer(reconciliation),
-            providers: asking.panel(Question::Providers, &self.providers).await,
-            offenders: asking.panel(Question::Offenders, &self.offenders).await,
-            changes: asking.panel(Question::Changes, &self.changes).await,
-            log: asking.panel(Question::Log, &self.log).await,
-            approvals: asking.panel(Question::Approvals, &self.approvals).await,
-            resumes: asking.panel(Question::Requests, &self.decisions).await,
-            handed_over: asking.panel(Question::HandedOver, &self.page).await,
+            providers: asking.panel(NamedQuery::Providers, &self.providers).await,
+            offenders: asking.panel(NamedQuery::Offenders, &self.offenders).await,
+            changes: asking.panel(NamedQuery::Changes, &self.changes).await,
+            log: asking.panel(NamedQuery::Log, &self.log).await,
+            approvals: asking.panel(NamedQuery::Approvals, &self.approvals).await,
+            resumes: asking.panel(NamedQuery::Requests, &self.decisions).await,
+            escalated: asking.panel(NamedQuery::HandedOver, &self.page).await,
             remarks: guesses
                 .into_iter()
                 .chain(asking.bound.version.mismatch())

@@ -14,21 +14,21 @@ use super::act::cut_off::CutOff;
 use super::connect::{self, Asking, Bound, Standing};
 use super::known::KnownOperations;
 use super::options::{Lifetime, StoreOptions};
-use super::poll::{self, Books, PollState};
+use super::poll::{self, PollState, SharedState};
 use super::reading::{Ahead, Fit, Given, Plans, Reading, Request, Then};
 use super::rows::Field;
 use super::{clock, locked};
 use guard::server::ServerFacts;
-use mapping::question::Question;
+use mapping::named_query::NamedQuery;
 use monitor::snapshot::{Attention, Snapshot};
 use monitor::store_error::StoreError;
 
 /// PostgreSQL behind the query contract. Connects when it is first asked, and again when it lost the server.
 pub struct PgStore {
     pub(super) options: StoreOptions,
-    pub(super) books: std::sync::Mutex<Books>,
+    pub(super) shared_state: std::sync::Mutex<SharedState>,
     pub(super) cut_off: std::sync::Mutex<VecDeque<CutOff>>,
-    pub(super) beside: Mutex<Option<Reading>>,
+    pub(super) background_connection: Mutex<Option<Reading>>,
     pub(super) operations: std::sync::Mutex<KnownOperations>,
     /// Signals each change or acknowledgement that was sent from here.
     pub(super) writes: watch::Sender<()>,
@@ -38,7 +38,7 @@ pub struct PgStore {
     polls: watch::Sender<Option<Result<(), StoreError>>>,
     bound: std::sync::Mutex<Option<Known>>,
     polling: Mutex<Option<(Reading, PollState)>>,
-    desk: Mutex<Option<Reading>>,
+    interactive_connection: Mutex<Option<Reading>>,
 }
 
 /// What the last look around told.
@@ -62,16 +62,16 @@ impl PgStore {
     pub fn new(options: StoreOptions) -> Self {
         Self {
             options,
-            books: std::sync::Mutex::default(),
+            shared_state: std::sync::Mutex::default(),
             cut_off: std::sync::Mutex::default(),
-            beside: Mutex::default(),
+            background_connection: Mutex::default(),
             operations: std::sync::Mutex::default(),
             writes: watch::Sender::default(),
             inspecting: Mutex::default(),
             polls: watch::Sender::default(),
             bound: std::sync::Mutex::default(),
             polling: Mutex::default(),
-            desk: Mutex::default(),
+            interactive_connection: Mutex::default(),
         }
     }
 
@@ -80,7 +80,7 @@ impl PgStore {
     /// # Errors
     /// The connection or the login fails, or the tables have no mapping.
     pub async fn connect(&self) -> Result<ServerFacts, StoreError> {
-        Ok(self.look_around().await?.facts.clone())
+        Ok(self.inspect().await?.facts.clone())
     }
 
     /// Returns the facts of the last inspection, and inspects the database if there was none.
@@ -95,19 +95,19 @@ impl PgStore {
     }
 
     pub fn attention(&self) -> Attention {
-        locked(&self.books).attention
+        locked(&self.shared_state).attention
     }
 
     /// Returns what it was before.
     pub fn set_attention(&self, attention: Attention) -> Attention {
-        std::mem::replace(&mut locked(&self.books).attention, attention)
+        std::mem::replace(&mut locked(&self.shared_state).attention, attention)
     }
 
     /// Looks around anew; what was known is replaced when it succeeds.
-    pub(super) async fn look_around(&self) -> Result<Arc<Bound>, StoreError> {
+    pub(super) async fn inspect(&self) -> Result<Arc<Bound>, StoreError> {
         let (mut line, time) = (None, self.options.connect_within.saturating_mul(3));
         let look = async |reading: &mut Reading| {
-            let bound = connect::look_around(&self.options, reading).await;
+            let bound = connect::inspect(&self.options, reading).await;
             // What does not fit is named by this very look.
             reading.fit = Fit::Fine;
             bound
@@ -124,10 +124,10 @@ impl PgStore {
             .await;
         // A command goes on to read at once, so it keeps the connection.
         if self.options.lifetime == Lifetime::Command
-            && let Ok(mut desk) = self.desk.try_lock()
-            && desk.is_none()
+            && let Ok(mut interactive_connection) = self.interactive_connection.try_lock()
+            && interactive_connection.is_none()
         {
-            *desk = line.take();
+            *interactive_connection = line.take();
         }
         if let Some(line) = line {
             line.close().await;
@@ -164,7 +164,7 @@ impl PgStore {
         let _inspecting = self.inspecting.lock().await;
         match inspected() {
             Some(bound) => Ok(bound),
-            None => Box::pin(self.look_around()).await,
+            None => Box::pin(self.inspect()).await,
         }
     }
 
@@ -247,19 +247,19 @@ impl PgStore {
             } else {
                 let mut line = Reading::open(&self.options, Plans::Kept).await?;
                 let bound = self.bound_anew(&mut line).await?;
-                locked(&self.books).begin_again();
+                locked(&self.shared_state).begin_again();
                 (line, PollState::default(), bound)
             };
         if let Some(known) = locked(&self.bound).as_mut() {
             known.used = true;
         }
-        let start = poll::Start::new(&self.options, &state, &self.books, rows);
+        let start = poll::Start::new(&self.options, &state, &self.shared_state, rows);
         let ahead = start.requests(&bound);
         let work = async |reading: &mut Reading| {
             Ok(Box::pin(poll::poll(
                 &self.options,
                 &mut state,
-                &self.books,
+                &self.shared_state,
                 &mut Asking {
                     bound: &bound,
                     reading,
@@ -325,50 +325,59 @@ impl PgStore {
     }
 
     /// Reads for a person.
-    pub async fn at_desk<T>(
+    pub async fn read_interactive<T>(
         &self,
         time: Duration,
         what: &str,
         work: impl AsyncFnOnce(&mut Reading) -> Result<T, StoreError>,
     ) -> Result<T, StoreError> {
-        self.at_desk_with(time, what, Ahead::default(), work).await
+        self.read_interactive_with(time, what, Ahead::default(), work)
+            .await
     }
 
     /// Reads for a person, and sends `ahead` with the start of the transaction. A connection that
     /// has died since its last use is replaced.
-    pub(super) async fn at_desk_with<T>(
+    pub(super) async fn read_interactive_with<T>(
         &self,
         time: Duration,
         what: &str,
         ahead: Ahead,
         work: impl AsyncFnOnce(&mut Reading) -> Result<T, StoreError>,
     ) -> Result<T, StoreError> {
-        let mut desk = self.desk.lock().await;
-        if let Some(mut line) = desk.take()
+        let mut interactive_connection = self.interactive_connection.lock().await;
+        if let Some(mut line) = interactive_connection.take()
             && line.is_alive().await
         {
             match line.begin(&self.options, time, what, &ahead).await {
                 Ok(()) => {
                     let read = line.finish(&self.options, what, work).await;
-                    *desk = self.kept(line);
+                    *interactive_connection = self.kept(line);
                     return read;
                 }
                 Err(StoreError::Unreachable { .. }) => {}
                 Err(why) => return Err(why),
             }
         }
-        Box::pin(self.read(&mut desk, Plans::AsNeeded, time, what, ahead, work)).await
+        Box::pin(self.read(
+            &mut interactive_connection,
+            Plans::AsNeeded,
+            time,
+            what,
+            ahead,
+            work,
+        ))
+        .await
     }
 
     /// Runs one interactive query. Returns its rows and the database's time.
     pub(super) async fn ask<T: Field>(
         &self,
-        question: Question,
+        query: NamedQuery,
         given: &[Given],
     ) -> Result<Rows<T>, StoreError> {
         let bound = self.bound().await?;
-        let checked = bound.profile.question(question)?;
-        let time = if question.is_long() {
+        let checked = bound.profile.query(query)?;
+        let time = if query.is_long() {
             self.options.audit_within
         } else {
             self.options.read_within
@@ -376,7 +385,8 @@ impl PgStore {
         let request = Request::rows(checked, given);
         let ahead = Ahead::new([request.clone()], Then::Commit);
         let ask = async |reading: &mut Reading| Ok((reading.fetch(&request).await?, reading.now));
-        self.at_desk_with(time, question.word(), ahead, ask).await
+        self.read_interactive_with(time, query.as_str(), ahead, ask)
+            .await
     }
 
     /// Changes whenever a change or an acknowledgement is sent through this store.

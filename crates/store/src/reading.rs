@@ -30,7 +30,7 @@ use pgconnect::Pooling;
 use pgconnect::Session;
 use prefetch::Fetched;
 pub use request::Given;
-use request::Wanted;
+use request::RequestKind;
 pub(super) use request::{Ahead, Request, Then};
 use script::Prepared;
 
@@ -383,9 +383,11 @@ impl Reading {
             return rows;
         }
         let checked = match request.wanted {
-            Wanted::Rows => request.checked.clone(),
-            Wanted::Plan => request.checked.explained(),
-            Wanted::Validity => return self.describe(&request.checked).await.map(|_| Vec::new()),
+            RequestKind::Rows => request.checked.clone(),
+            RequestKind::Plan => request.checked.explained(),
+            RequestKind::Validity => {
+                return self.describe(&request.checked).await.map(|_| Vec::new());
+            }
         };
         self.ready(checked.file()).await?;
         self.asked = self.asked.saturating_add(1);
@@ -405,7 +407,7 @@ impl Reading {
         request: &Request,
     ) -> Result<Vec<PgRow>, sqlx::Error> {
         let mut query = sqlx::query(vouched(checked))
-            .persistent(request.wanted == Wanted::Rows && self.keeps_statements());
+            .persistent(request.wanted == RequestKind::Rows && self.keeps_statements());
         for given in &request.given {
             query = match given {
                 Given::Int(number) => query.bind(number),
@@ -511,8 +513,8 @@ impl Reading {
             let time = sqlx::query(TIME_LEFT)
                 .persistent(self.keeps_statements())
                 .bind(limit(left));
-            let told = step("time", what, time.execute(&mut self.session.connection)).await;
-            told.map_err(|error| self.lose(&error, what))?;
+            let reported = step("time", what, time.execute(&mut self.session.connection)).await;
+            reported.map_err(|error| self.lose(&error, what))?;
             self.limit = left;
         }
         Ok(())

@@ -10,8 +10,8 @@ use super::rows::{Field, Reader};
 use guard::approval::{ApprovalRequest, ResumeRequest};
 use guard::record_facts::RecordFacts;
 use mapping::Relation;
+use mapping::named_query::NamedQuery;
 use mapping::profile::{Effects, Profile};
-use mapping::question::Question;
 use monitor::store_error::StoreError;
 use payments::application::StepFacts;
 use payments::environment::Environment;
@@ -170,14 +170,14 @@ impl PgStore {
         bound: &Bound,
         ids: &[RecordId],
     ) -> Result<Vec<Option<RecordFacts>>, StoreError> {
-        let wanted: Vec<Wanted<'_>> = ids
+        let wanted: Vec<RecordToRead<'_>> = ids
             .iter()
-            .map(|id| Wanted {
+            .map(|id| RecordToRead {
                 id,
                 known: self.known_of(id),
             })
             .collect();
-        let mut requests = Vec::from_iter(bound.request(Question::Environment, &[]));
+        let mut requests = Vec::from_iter(bound.request(NamedQuery::Environment, &[]));
         for one in &wanted {
             requests.extend(one.requests(bound));
         }
@@ -189,7 +189,7 @@ impl PgStore {
         };
         let work = async |reading: &mut Reading| {
             let asking = &mut Asking { bound, reading };
-            let mut places: Vec<Environment> = asking.any(Question::Environment, &[]).await?;
+            let mut places: Vec<Environment> = asking.any(NamedQuery::Environment, &[]).await?;
             let environment = places.pop().map(|place| place.name);
             let mut all = Vec::with_capacity(wanted.len());
             for one in &wanted {
@@ -199,18 +199,18 @@ impl PgStore {
         };
         let others = u32::try_from(ids.len().saturating_sub(1)).unwrap_or(u32::MAX);
         let time = self.options.read_within + TIME_PER_RECORD * others;
-        self.at_desk_with(time, "reading the record", Ahead::new(requests, then), work)
+        self.read_interactive_with(time, "reading the record", Ahead::new(requests, then), work)
             .await
     }
 }
 
 /// A record to read, and what look-ups have revealed about it.
-struct Wanted<'i> {
+struct RecordToRead<'i> {
     id: &'i RecordId,
     known: Known,
 }
 
-impl Wanted<'_> {
+impl RecordToRead<'_> {
     fn history(&self) -> [Given; 3] {
         let [scope, key, most] = Given::record(self.id, APPROVALS);
         [most, scope, key]
@@ -219,12 +219,12 @@ impl Wanted<'_> {
     fn requests(&self, bound: &Bound) -> impl Iterator<Item = Request> {
         let [scope, key, _, order] = self.known.operation(self.id, 1);
         [
-            bound.request(Question::Record, &[scope, key, order]),
-            bound.request(Question::Evidence, &Given::record(self.id, MOST_LOOK_UPS)),
-            bound.request(Question::Approvals, &self.history()),
-            bound.request(Question::Requests, &self.history()),
+            bound.request(NamedQuery::Record, &[scope, key, order]),
+            bound.request(NamedQuery::Evidence, &Given::record(self.id, MOST_LOOK_UPS)),
+            bound.request(NamedQuery::Approvals, &self.history()),
+            bound.request(NamedQuery::Requests, &self.history()),
             bound.request(
-                Question::Timeline,
+                NamedQuery::Timeline,
                 &self.known.operation(self.id, MOST_TIMELINE_EVENTS),
             ),
         ]
@@ -242,16 +242,16 @@ impl Wanted<'_> {
         };
         // Evidence that cannot be read is not "no evidence": that would let a plan go on without it.
         let evidence: Vec<Evidence> = asking
-            .any(Question::Evidence, &Given::record(self.id, MOST_LOOK_UPS))
+            .any(NamedQuery::Evidence, &Given::record(self.id, MOST_LOOK_UPS))
             .await?;
         let approvals: Vec<ApprovalRequest> =
-            readable(asking.any(Question::Approvals, &self.history()).await)?;
+            readable(asking.any(NamedQuery::Approvals, &self.history()).await)?;
         let resumes: Vec<ResumeRequest> =
-            readable(asking.any(Question::Requests, &self.history()).await)?;
+            readable(asking.any(NamedQuery::Requests, &self.history()).await)?;
         let at = asking.reading.now;
         let timeline = asking
             .panel(
-                Question::Timeline,
+                NamedQuery::Timeline,
                 &self.known.operation(self.id, MOST_TIMELINE_EVENTS),
             )
             .await;
@@ -288,7 +288,7 @@ async fn read_detail(
 ) -> Result<Option<RecordDetail>, StoreError> {
     let [scope, key, _, order] = known.operation(id, 1);
     let Some(row) = asking
-        .ask::<RecordRow>(Question::Record, &[scope, key, order])
+        .ask::<RecordRow>(NamedQuery::Record, &[scope, key, order])
         .await?
         .pop()
     else {
@@ -303,7 +303,7 @@ async fn read_detail(
             .collect();
         detail.terms.key_owners = asking
             .any(
-                Question::KeyOwners,
+                NamedQuery::KeyOwners,
                 &[
                     Given::Texts(keys),
                     Given::At(detail.record.created_at),

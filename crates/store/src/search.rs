@@ -2,7 +2,7 @@
 
 use super::postgres::PgStore;
 use super::reading::Given;
-use mapping::question::Question;
+use mapping::named_query::NamedQuery;
 use monitor::store_error::StoreError;
 use payments::time::Instant;
 use triage::candidates::{Candidate, MOST_CANDIDATES};
@@ -30,12 +30,12 @@ impl PgStore {
 
     async fn by_id(&self, id: &str) -> Result<Vec<Candidate>, StoreError> {
         let given = [text(id), Given::int(MOST_CANDIDATES), Given::Null];
-        Ok(self.ask(Question::Find, &given).await?.0)
+        Ok(self.ask(NamedQuery::Find, &given).await?.0)
     }
 
     async fn by_hint(&self, hint: &str) -> Result<Vec<Candidate>, StoreError> {
         let given = [Given::Null, Given::int(MOST_CANDIDATES), text(hint)];
-        Ok(self.ask(Question::Find, &given).await?.0)
+        Ok(self.ask(NamedQuery::Find, &given).await?.0)
     }
 
     /// Tries the spellings that an index can find, and then any letter case among recent payments.
@@ -61,7 +61,7 @@ impl PgStore {
                 Given::At(span.to),
                 Given::Int(PAID),
             ];
-            let mut found: Vec<Candidate> = self.ask(Question::FindPaid, &given).await?.0;
+            let mut found: Vec<Candidate> = self.ask(NamedQuery::FindPaid, &given).await?.0;
             found.retain(|one| one.money.as_ref().is_some_and(|money| paid.means(money)));
             found.retain(|one| !all.iter().any(|known| known.payment == one.payment));
             all.extend(found);
@@ -84,6 +84,6 @@ impl PgStore {
             Given::int(MOST_OTHERS),
             Given::int(kept.unwrap_or_default()),
         ];
-        Ok(self.ask(Question::Others(cause), &given).await?.0)
+        Ok(self.ask(NamedQuery::Others(cause), &given).await?.0)
     }
 }

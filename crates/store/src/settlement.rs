@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 
-use super::act::call::{Answered, Failed, Word, call};
+use super::act::call::{Answered, CallOutcome, Failed, call};
 use super::options::StoreOptions;
 use super::postgres::PgStore;
 use super::reading;
@@ -78,7 +78,7 @@ impl Settled {
     pub fn not_compared(&self) -> u64 {
         let missing = self
             .breaks
-            .get(BreakKind::Missing.word())
+            .get(BreakKind::Missing.as_str())
             .copied()
             .unwrap_or(0);
         let broken = self.breaks.values().sum::<u64>().saturating_sub(missing);
@@ -140,10 +140,10 @@ impl<'s> Settling<'s> {
         hash: &str,
     ) -> Result<Begun, NotSettled> {
         let order = json!({"step": "begin", "provider": provider, "name": name, "hash": hash});
-        let said = self.send(order).await?;
-        match said.get("number").and_then(Value::as_i64) {
+        let response = self.send(order).await?;
+        match response.get("number").and_then(Value::as_i64) {
             Some(load) => Ok(Begun::Loading(Load(load))),
-            None => Ok(Begun::LoadedBefore(Box::new(parse(said)?))),
+            None => Ok(Begun::LoadedBefore(Box::new(parse(response)?))),
         }
     }
 
@@ -160,10 +160,10 @@ impl<'s> Settling<'s> {
         lines: u64,
         stated: Option<&Totals>,
     ) -> Result<Settled, NotSettled> {
-        let said = self
+        let response = self
             .send(json!({"step": "finish", "number": load.0, "lines": lines, "stated": stated}))
             .await?;
-        parse(said)
+        parse(response)
     }
 
     /// Makes a report count nowhere, and writes that to the audit log. Its rows are kept.
@@ -186,7 +186,7 @@ impl<'s> Settling<'s> {
         }
         match call(self.store, &mut self.line, "do_settle", order).await {
             Ok(Answered {
-                word: Word::Done,
+                word: CallOutcome::Done,
                 read_back,
                 ..
             }) => Ok(read_back.unwrap_or(Value::Null)),
@@ -202,8 +202,8 @@ impl<'s> Settling<'s> {
     }
 }
 
-fn parse<T: serde::de::DeserializeOwned>(said: Value) -> Result<T, NotSettled> {
-    serde_json::from_value(said).map_err(|why| {
+fn parse<T: serde::de::DeserializeOwned>(response: Value) -> Result<T, NotSettled> {
+    serde_json::from_value(response).map_err(|why| {
         NotSettled::Refused(format!("the database's response cannot be read: {why}"))
     })
 }

@@ -266,7 +266,8 @@ pub struct Charge {
     pub created_at: Option<Instant>,
     /// The reason why it may not be ours, if there is one.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub doubt: Option<String>,
+    #[serde(rename = "doubt")]
+    pub warning: Option<String>,
     /// The time of the look-up, if it was recorded.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub asked_at: Option<Instant>,

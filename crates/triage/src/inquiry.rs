@@ -18,7 +18,7 @@ use super::case::{Case, MAY_BE_FOREIGN, PaymentRow, RecordStep};
 use crate::verdict::{Next, Triage, judge};
 use payments::application::Instruction;
 use payments::calibration::Calibration;
-use payments::evidence::told::{ReportLine, Told, says};
+use payments::evidence::reported::{ReportLine, ReportedChange, says};
 use payments::evidence::{Absence, ChargeOwner, Evidence, LookupOutcome, Observed};
 use payments::ids::{ProviderName, ProviderRef, RecordId};
 use payments::policy::{Context, ProviderTerms};
@@ -70,7 +70,7 @@ pub fn answer(
         case.steps.retain(|known| !known.is_of(key.id));
         case.steps.push(step);
     }
-    mark_doubtful(&mut case, keys);
+    mark_uncertain_owners(&mut case, keys);
     attribution::set_aside(&mut case, keys);
     if context.policy.unique_orders == Some(false) {
         mark_foreign(&mut case, keys);
@@ -128,12 +128,12 @@ fn unanswered(evidence: &Evidence) -> Option<String> {
 }
 
 /// Notes on each charge why it may not be ours, unless it clearly belongs to one of the records.
-fn mark_doubtful(case: &mut Case, keys: &[KeyFile<'_>]) {
-    let mut doubts: BTreeMap<&ProviderRef, Option<String>> = BTreeMap::new();
+fn mark_uncertain_owners(case: &mut Case, keys: &[KeyFile<'_>]) {
+    let mut warnings: BTreeMap<&ProviderRef, Option<String>> = BTreeMap::new();
     for key in keys {
         let Some(detail) = key.detail else { continue };
         for hit in key.evidence.iter().flat_map(Evidence::charges) {
-            let doubt = match hit.owner(detail) {
+            let warning = match hit.owner(detail) {
                 ChargeOwner::ThisPayment => None,
                 ChargeOwner::Contested { ours, theirs } => {
                     Some(format!("the charge names {theirs} as well as {ours}"))
@@ -144,17 +144,17 @@ fn mark_doubtful(case: &mut Case, keys: &[KeyFile<'_>]) {
                 ChargeOwner::ThisOrder | ChargeOwner::Another { .. } => continue,
             };
             // A clear match with any record wins, whatever the order of the records.
-            doubts
+            warnings
                 .entry(&hit.provider_ref)
-                .and_modify(|known| *known = known.take().min(doubt.clone()))
-                .or_insert(doubt);
+                .and_modify(|known| *known = known.take().min(warning.clone()))
+                .or_insert(warning);
         }
     }
     for row in case.charges.iter_mut().flatten() {
-        row.doubt = row
+        row.warning = row
             .provider_ref
             .as_ref()
-            .and_then(|of| doubts.remove(of))
+            .and_then(|of| warnings.remove(of))
             .flatten();
     }
 }
@@ -181,7 +181,7 @@ fn mark_foreign(case: &mut Case, keys: &[KeyFile<'_>]) {
     };
     for row in case.charges.iter_mut().flatten() {
         if !hits().any(|hit| row.provider_ref.as_ref() == Some(&hit.provider_ref) && is_ours(hit)) {
-            row.doubt = Some(MAY_BE_FOREIGN.to_owned());
+            row.warning = Some(MAY_BE_FOREIGN.to_owned());
         }
     }
 }
@@ -203,7 +203,7 @@ fn step(case: &Case, key: &KeyFile<'_>, context: &Context, now: Instant) -> Reco
         recovery::next_step(
             detail,
             key.evidence,
-            &told(case),
+            &reported(case),
             &context.holder(),
             &context.policy,
             &terms,
@@ -215,7 +215,7 @@ fn step(case: &Case, key: &KeyFile<'_>, context: &Context, now: Instant) -> Reco
             .detail
             .and_then(|detail| Instruction::for_step(detail, &decision.step))
             .map(|own| own.text());
-        (step.next, step.why, step.look_again) = in_words(decision.row, decision.step.clone());
+        (step.next, step.why, step.look_again) = support_step(decision.row, decision.step.clone());
     }
     let found_nothing = key
         .evidence
@@ -235,7 +235,7 @@ fn step(case: &Case, key: &KeyFile<'_>, context: &Context, now: Instant) -> Reco
                 // can prove absence.
                 let unprovable = |latest| unprovable_absence(latest, last, &context.policy, &terms);
                 if let (None, Some(why)) = (step.next, latest_answer(key).and_then(unprovable)) {
-                    step.next = Some(Next::HandOver);
+                    step.next = Some(Next::Escalate);
                     step.why = Some(why);
                 }
             }
@@ -274,9 +274,9 @@ fn missed_another(case: &Case, key: &KeyFile<'_>, context: &Context) -> bool {
 }
 
 /// Returns the changes to the case's charges that events and settlement reports show.
-pub fn told(case: &Case) -> Vec<Told> {
+pub fn reported(case: &Case) -> Vec<ReportedChange> {
     let events = case.webhooks.iter().flatten().filter_map(|event| {
-        Some(Told {
+        Some(ReportedChange {
             provider_ref: event.provider_ref.clone()?,
             says: says(event.kind.as_deref()?)?,
             at: event.at?,
@@ -293,22 +293,22 @@ pub fn told(case: &Case) -> Vec<Told> {
             })
         })
     });
-    events.chain(Told::in_report(lines)).collect()
+    events.chain(ReportedChange::in_report(lines)).collect()
 }
 
 /// Converts a step of the recovery table to the next step of a support answer.
-fn in_words(row: u8, step: Step) -> (Option<Next>, Option<String>, Option<Instant>) {
+fn support_step(row: u8, step: Step) -> (Option<Next>, Option<String>, Option<Instant>) {
     match step {
         // Row 1: a worker may still be running.
         Step::Refuse(Refused { why, .. }) if row == 1 => (Some(Next::Wait), Some(why), None),
-        Step::Refuse(Refused { why, .. }) => (Some(Next::HandOver), Some(why), None),
+        Step::Refuse(Refused { why, .. }) => (Some(Next::Escalate), Some(why), None),
         Step::NothingToDo => (None, None, None),
         Step::LookUpFirst { why } => (Some(Next::Lookup), Some(why), None),
         Step::Wait { why, look_again } => (Some(Next::Wait), Some(why), Some(look_again)),
         Step::Adopt { .. }
         | Step::FinishAsFailed { .. }
         | Step::FinishAsReversed { .. }
-        | Step::HandBack
+        | Step::LetRetry
         | Step::FinishAsNotCharged => (Some(Next::Resume), None, None),
     }
 }

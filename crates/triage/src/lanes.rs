@@ -5,7 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::case::{Case, Charge, KeyRecord, PaymentRow, Request, money};
 use payments::ids::RecordId;
 use payments::payment::PaymentStatus;
-use payments::time::{Instant, age, words};
+use payments::time::{Instant, age, format_duration};
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub enum Lane {
@@ -31,7 +31,7 @@ impl Lane {
         Self::Settlement,
     ];
 
-    pub fn word(self) -> &'static str {
+    pub fn as_str(self) -> &'static str {
         match self {
             Self::Client => "client",
             Self::Api => "API",
@@ -61,7 +61,7 @@ pub enum Gap {
 }
 
 impl Gap {
-    pub fn word(self) -> &'static str {
+    pub fn as_str(self) -> &'static str {
         match self {
             Self::NotReached => "no entries",
             Self::NoSource => "this source is not available",
@@ -157,7 +157,7 @@ impl Lanes {
         let millis = passed.num_milliseconds();
         Some(match millis {
             0..60_000 => format!("+{}.{}s", millis / 1_000, millis % 1_000 / 100),
-            _ => format!("+{}", words(age(first, entry.at?))),
+            _ => format!("+{}", format_duration(age(first, entry.at?))),
         })
     }
 }
@@ -264,7 +264,12 @@ fn records(case: &Case, found: &mut Found) {
             .zip(first.get(&id).copied())
             .filter(|(stored, used)| age(*used, *stored).0 > 5);
         let younger = younger
-            .map(|(stored, used)| format!(", {} after its first request", words(age(used, stored))))
+            .map(|(stored, used)| {
+                format!(
+                    ", {} after its first request",
+                    format_duration(age(used, stored))
+                )
+            })
             .unwrap_or_default();
         let reference = Some(id.to_string());
         let what = format!("record stored{younger}");
@@ -410,7 +415,7 @@ fn charged_at(case: &Case, row: &Charge) -> Option<Instant> {
 fn charge(case: &Case, row: &Charge) -> Entry {
     let class = row
         .class
-        .map_or("state not known", payments::evidence::Class::word);
+        .map_or("state not known", payments::evidence::Class::as_str);
     let key = match row
         .provider_key
         .as_ref()

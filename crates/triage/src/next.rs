@@ -15,18 +15,19 @@ pub enum Next {
     Resume,
     Wait,
     /// Escalate to payments on-call.
-    HandOver,
+    #[serde(rename = "hand_over")]
+    Escalate,
 }
 
 impl Next {
-    pub fn word(self) -> &'static str {
+    pub fn as_str(self) -> &'static str {
         match self {
             Self::TellCustomer => "tell the customer",
             Self::RefundOne => "have one charge refunded (unstuck does not send refunds)",
             Self::Lookup => "ask the provider",
             Self::Resume => "resume the payment (unstuck resume)",
             Self::Wait => "wait and check again",
-            Self::HandOver => "escalate to payments on-call",
+            Self::Escalate => "escalate to payments on-call",
         }
     }
 }

@@ -47,8 +47,8 @@ pub fn days(lanes: &Lanes) -> Option<String> {
 /// Lists the charges that are not refunded. An empty list is "none" only if a source shows that,
 /// and otherwise "not known".
 pub fn standing(case: &Case, triage: &Triage) -> Vec<String> {
-    let nobody_told = case.charges.is_none() && case.settlements.is_none();
-    let sure = triage.verdict != Verdict::NotKnown && !nobody_told;
+    let unreported = case.charges.is_none() && case.settlements.is_none();
+    let sure = triage.verdict != Verdict::NotKnown && !unreported;
     match triage.charges.as_slice() {
         [] if sure => vec!["none".to_owned()],
         [] => vec!["not known".to_owned()],

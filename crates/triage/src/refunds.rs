@@ -6,7 +6,7 @@ use payments::ids::{OrderId, ProviderName, ProviderRef};
 use payments::money::Totals;
 
 use crate::case::Case;
-use crate::verdict::{Confidence, GiveBack, Next, OrderAnswer, Triage, Verdict};
+use crate::verdict::{ChargeToRefund, Confidence, Next, OrderAnswer, Triage, Verdict};
 
 /// The reason why an order has no charge on the sheet.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -23,7 +23,7 @@ pub enum LeftOut {
 pub struct Refund {
     pub provider: ProviderName,
     pub order: Option<OrderId>,
-    pub back: GiveBack,
+    pub back: ChargeToRefund,
 }
 
 impl Refund {
@@ -85,9 +85,9 @@ fn rows(case: &Case, answer: &OrderAnswer) -> Result<Vec<Refund>, LeftOut> {
     let sure = answer.confidence == Confidence::High;
     match answer.verdict {
         Verdict::ChargedTwice
-            if sure && answer.next == Next::RefundOne && !answer.give_back.is_empty() =>
+            if sure && answer.next == Next::RefundOne && !answer.to_refund.is_empty() =>
         {
-            let refund = |back: &GiveBack| {
+            let refund = |back: &ChargeToRefund| {
                 let provider = provider(case, &back.charge).ok_or(LeftOut::InDoubt)?;
                 Ok(Refund {
                     provider,
@@ -95,7 +95,7 @@ fn rows(case: &Case, answer: &OrderAnswer) -> Result<Vec<Refund>, LeftOut> {
                     back: back.clone(),
                 })
             };
-            answer.give_back.iter().map(refund).collect()
+            answer.to_refund.iter().map(refund).collect()
         }
         Verdict::ChargedOnce | Verdict::NotCharged | Verdict::TwoOrders if sure => {
             Err(LeftOut::NotTwice)

@@ -31,13 +31,13 @@ pub fn customer(case: &Case, triage: &Triage, language: &Language) -> String {
     );
     language.say(
         message,
-        paid(case, triage).filter(|paid| names_money && sayable(paid)),
+        paid(case, triage).filter(|paid| names_money && has_known_minor_units(paid)),
         first.filter(|_| names_money),
     )
 }
 
 /// Whether an amount can be shown to a customer, which needs a currency with known minor units.
-fn sayable(amount: &Money) -> bool {
+fn has_known_minor_units(amount: &Money) -> bool {
     amount.currency.exponent().is_some()
 }
 
@@ -56,7 +56,7 @@ fn message(case: &Case, triage: &Triage) -> Message {
     if !listed
         || is_unproven
         || triage.confidence == Confidence::Low
-        || matches!(triage.next, Next::HandOver | Next::Lookup)
+        || matches!(triage.next, Next::Escalate | Next::Lookup)
     {
         return Message::Checking;
     }
@@ -179,28 +179,28 @@ fn paid(case: &Case, triage: &Triage) -> Option<Money> {
 /// the query (`link`).
 pub fn engineering(case: &Case, triage: &Triage, link: &str, now: Instant) -> String {
     let mut text = String::new();
-    let mut line = |said: String| {
+    let mut line = |message: String| {
         // A newline inside an id must not start a new line of the summary. Writing to a `String`
         // cannot fail.
-        let said: String = said
+        let message: String = message
             .chars()
             .map(|c| if c.is_control() { ' ' } else { c })
             .collect();
-        let _ = writeln!(text, "{said}");
+        let _ = writeln!(text, "{message}");
     };
     line(format!(
         "Verdict: {}. Confidence: {}.",
-        triage.verdict.word(),
-        triage.confidence.word()
+        triage.verdict.as_str(),
+        triage.confidence.as_str()
     ));
     if let Some(orders) = triage.order_labels() {
         line(format!("Order: {orders}."));
     }
     if let Some(cause) = triage.cause {
-        line(format!("Cause: {}.", cause.word()));
+        line(format!("Cause: {}.", cause.as_str()));
     }
     if let Some(note) = triage.note {
-        line(format!("Note: {}.", note.word()));
+        line(format!("Note: {}.", note.as_str()));
     }
     if let Some(story) = &triage.story {
         line(story.clone());
@@ -215,16 +215,16 @@ pub fn engineering(case: &Case, triage: &Triage, link: &str, now: Instant) -> St
     if !triage.too_much.is_empty() {
         line(format!("Overcharged: {}.", triage.too_much));
     }
-    for charge in triage.give_back() {
+    for charge in triage.to_refund() {
         line(format!("Refund {}.", charge.sentence()));
     }
-    for said in &triage.because {
-        line(format!("- {said}"));
+    for message in &triage.because {
+        line(format!("- {message}"));
     }
-    for said in &triage.missing {
-        line(format!("- {said}"));
+    for message in &triage.missing {
+        line(format!("- {message}"));
     }
-    line(format!("Next: {}.", triage.next.word()));
+    line(format!("Next: {}.", triage.next.as_str()));
     let asked = case
         .asked
         .as_deref()

@@ -150,7 +150,7 @@ impl Sequence {
         notes.extend(
             case.gaps
                 .iter()
-                .map(|(lane, gap)| format!("{}: {}", lane.word(), gap.word())),
+                .map(|(lane, gap)| format!("{}: {}", lane.as_str(), gap.as_str())),
         );
         Self {
             lanes: lanes(&steps, PROVIDER),
@@ -190,7 +190,7 @@ impl Sequence {
             });
             let mut time = match u64::try_from(passed).unwrap_or(0) {
                 tenths @ ..6_000 => format!("{}.{}", tenths / 10, tenths % 10),
-                tenths => payments::time::words(payments::time::Seconds(tenths / 10)),
+                tenths => payments::time::format_duration(payments::time::Seconds(tenths / 10)),
             };
             if time == last {
                 time.clear();

@@ -8,8 +8,8 @@ use payments::ids::{OrderId, ProviderRef};
 use payments::money::Totals;
 
 mod asked;
-mod books;
 mod calibration;
+mod case_facts;
 mod cause;
 mod caveats;
 mod charge_state;
@@ -18,7 +18,6 @@ mod conclude;
 mod contradictions;
 mod events;
 mod findings;
-mod give_back;
 mod labels;
 mod leak;
 mod merge_rows;
@@ -33,13 +32,14 @@ mod place;
 mod report;
 mod report_evidence;
 mod same_purchase;
+mod to_refund;
 mod unattributed;
 
 pub use crate::next::Next;
 pub use cause::Cause;
-pub use give_back::GiveBack;
-pub(crate) use place::spells_a_key;
+pub(crate) use place::contains_case_key;
 pub use report_evidence::report_evidence;
+pub use to_refund::ChargeToRefund;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -130,7 +130,8 @@ pub struct OrderAnswer {
     pub next: Next,
     /// The charges to refund. Empty unless a refund is the next step and the charges are known.
     #[serde(default)]
-    pub give_back: Vec<GiveBack>,
+    #[serde(rename = "give_back")]
+    pub to_refund: Vec<ChargeToRefund>,
     /// The strength of the evidence.
     pub confidence: Confidence,
 }
@@ -164,13 +165,13 @@ impl Triage {
     }
 
     /// Returns the charges to refund for all orders.
-    pub fn give_back(&self) -> impl Iterator<Item = &GiveBack> {
-        self.orders.iter().flat_map(|order| &order.give_back)
+    pub fn to_refund(&self) -> impl Iterator<Item = &ChargeToRefund> {
+        self.orders.iter().flat_map(|order| &order.to_refund)
     }
 }
 
 impl Verdict {
-    pub fn word(self) -> &'static str {
+    pub fn as_str(self) -> &'static str {
         match self {
             Self::ChargedOnce => "charged once",
             Self::ChargedTwice => "charged twice",
@@ -185,7 +186,7 @@ impl Verdict {
 }
 
 impl Note {
-    pub fn word(self) -> &'static str {
+    pub fn as_str(self) -> &'static str {
         match self {
             Self::Replayed => "a retry got the stored response",
             Self::HoldOnly => "the other statement line is an uncaptured authorisation hold",
@@ -197,7 +198,7 @@ impl Note {
 }
 
 impl Confidence {
-    pub fn word(self) -> &'static str {
+    pub fn as_str(self) -> &'static str {
         match self {
             Self::High => "high",
             Self::Medium => "medium",
@@ -208,21 +209,21 @@ impl Confidence {
 
 /// Returns the verdict on a case. It claims nothing that the evidence does not support.
 pub fn judge(case: &Case) -> Triage {
-    let books = books::sort(case);
-    let mut triage = combine::answer(&books);
+    let case_facts = case_facts::sort(case);
+    let mut triage = combine::answer(&case_facts);
     triage.missing = missing::sources(case);
     triage.missing.extend(not_queried::sentences(case));
-    if let Some(leak) = leak::find(&books) {
+    if let Some(leak) = leak::find(&case_facts) {
         triage.cause = Some(Cause::GlobalKey);
         triage.story = Some(match triage.story.take() {
             Some(story) => format!("{leak} {story}"),
             None => leak,
         });
         // One tenant saw another tenant's data, which always needs escalation.
-        triage.next = Next::HandOver;
+        triage.next = Next::Escalate;
     }
     if triage.confidence == Confidence::Low {
-        triage.next = Next::HandOver;
+        triage.next = Next::Escalate;
     }
     triage
 }

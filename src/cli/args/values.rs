@@ -40,7 +40,7 @@ pub(super) fn look_up(text: &str) -> Result<EvidenceId, String> {
 
 /// Reads a duration, a date or a moment. A time without a zone is UTC, like every time that is shown.
 pub(in crate::cli) fn since(text: &str) -> Result<Since, String> {
-    let not_a_duration = match declared::length(text) {
+    let not_a_duration = match declared::parse_duration(text) {
         Ok(length) => return Ok(Since::Back(length)),
         Err(why) => why,
     };

@@ -31,14 +31,19 @@ pub(super) async fn run(
         .record_facts(&id)
         .await
         .map_err(Failure::no_answer)?;
-    let dossier = read.ok_or_else(|| Failure::finding(format!("There is no record {id}.")))?;
+    let record_facts = read.ok_or_else(|| Failure::finding(format!("There is no record {id}.")))?;
     let context = Context {
         role: log.facts.role.clone(),
         ..settings.context()
     };
-    let consent =
-        approval::dispute(args.look_up, &dossier, &args.reason, &args.ticket, &context)
-            .map_err(|refused| Failure::finding(format!("{} {}", refused.why, refused.way_out)))?;
+    let consent = approval::dispute(
+        args.look_up,
+        &record_facts,
+        &args.reason,
+        &args.ticket,
+        &context,
+    )
+    .map_err(|refused| Failure::finding(format!("{} {}", refused.why, refused.way_out)))?;
     match log.store.consent(consent).await {
         Outcome::Done { detail, .. } => {
             out.line(&format!(

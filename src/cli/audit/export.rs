@@ -30,7 +30,7 @@ pub(super) async fn run(args: &ExportArgs, log: &Log, out: &mut Out<'_>) -> Comm
     let (mut printed, mut read_at) = (0_u64, None);
     let walking = log.pages(|page| {
         let (paper, wanted) = paper.get_or_insert_with(|| {
-            let wanted = Wanted::from_args(args, page.at);
+            let wanted = ExportFilters::from_args(args, page.at);
             (Paper::begin(args, log, &wanted, page.at, out), wanted)
         });
         read_at = Some(page.at);
@@ -71,12 +71,12 @@ pub(super) async fn run(args: &ExportArgs, log: &Log, out: &mut Out<'_>) -> Comm
 }
 
 /// The filters of an export.
-pub(super) struct Wanted<'a> {
+pub(super) struct ExportFilters<'a> {
     args: &'a ExportArgs,
     pub(super) since: Option<Instant>,
 }
 
-impl<'a> Wanted<'a> {
+impl<'a> ExportFilters<'a> {
     fn from_args(args: &'a ExportArgs, now: Instant) -> Self {
         Self {
             args,
@@ -96,7 +96,7 @@ impl<'a> Wanted<'a> {
     }
 
     /// Describes each filter that is set.
-    pub(super) fn words(&self) -> Vec<String> {
+    pub(super) fn descriptions(&self) -> Vec<String> {
         let named = |name: &str, value: &Option<String>| {
             value.as_ref().map(|value| format!("{name} {value}"))
         };
@@ -122,7 +122,7 @@ impl Paper {
     fn begin(
         args: &ExportArgs,
         log: &Log,
-        wanted: &Wanted<'_>,
+        wanted: &ExportFilters<'_>,
         at: Instant,
         out: &mut Out<'_>,
     ) -> Self {
@@ -136,7 +136,7 @@ impl Paper {
     }
 
     /// Handles one row, and returns how many log rows were printed.
-    fn row(&mut self, row: &ChainRow, wanted: &Wanted<'_>, out: &mut Out<'_>) -> u64 {
+    fn row(&mut self, row: &ChainRow, wanted: &ExportFilters<'_>, out: &mut Out<'_>) -> u64 {
         match self {
             Self::Ndjson if wanted.has(row) => {
                 out.json(&whole(row));
@@ -147,7 +147,7 @@ impl Paper {
         }
     }
 
-    fn end(self, end: &End<'_>, wanted: &Wanted<'_>, out: &mut Out<'_>) {
+    fn end(self, end: &End<'_>, wanted: &ExportFilters<'_>, out: &mut Out<'_>) {
         match self {
             Self::Ndjson => out.json(&footer(end)),
             Self::Markdown(sheet) => sheet.end(end, wanted, out),
@@ -155,7 +155,12 @@ impl Paper {
     }
 }
 
-fn header(args: &ExportArgs, facts: &ServerFacts, wanted: &Wanted<'_>, at: Instant) -> Value {
+fn header(
+    args: &ExportArgs,
+    facts: &ServerFacts,
+    wanted: &ExportFilters<'_>,
+    at: Instant,
+) -> Value {
     json!({
         "line": "export",
         "tool": concat!("unstuck ", env!("CARGO_PKG_VERSION")),

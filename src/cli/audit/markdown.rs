@@ -5,7 +5,7 @@
 
 use std::collections::BTreeMap;
 
-use super::export::{End, Wanted};
+use super::export::{End, ExportFilters};
 use super::{Log, stamp};
 use crate::cli::out::Out;
 use guard::chain::{ChainRow, Walked};
@@ -20,13 +20,18 @@ pub(super) struct Sheet {
 
 impl Sheet {
     /// Prints the title and the table's header.
-    pub(super) fn begin(log: &Log, wanted: &Wanted<'_>, at: Instant, out: &mut Out<'_>) -> Self {
+    pub(super) fn begin(
+        log: &Log,
+        wanted: &ExportFilters<'_>,
+        at: Instant,
+        out: &mut Out<'_>,
+    ) -> Self {
         let name = log
             .facts
             .environment
             .as_ref()
             .map_or("an unnamed environment", |place| &place.name);
-        let filters = wanted.words();
+        let filters = wanted.descriptions();
         let shows = if filters.is_empty() {
             "none".to_owned()
         } else {
@@ -50,7 +55,12 @@ impl Sheet {
     }
 
     /// Handles one row, and returns how many log rows were printed.
-    pub(super) fn row(&mut self, row: &ChainRow, wanted: &Wanted<'_>, out: &mut Out<'_>) -> u64 {
+    pub(super) fn row(
+        &mut self,
+        row: &ChainRow,
+        wanted: &ExportFilters<'_>,
+        out: &mut Out<'_>,
+    ) -> u64 {
         if row.is_intent() {
             self.open.insert(row.id, row.clone());
             return 0;
@@ -64,13 +74,13 @@ impl Sheet {
     }
 
     /// Prints the intents without an outcome, and the result of the hash chain check.
-    pub(super) fn end(self, end: &End<'_>, wanted: &Wanted<'_>, out: &mut Out<'_>) {
+    pub(super) fn end(self, end: &End<'_>, wanted: &ExportFilters<'_>, out: &mut Out<'_>) {
         let mut printed = end.printed;
         for intent in self.open.values().filter(|intent| wanted.has(intent)) {
             let age = intent
                 .at
                 .zip(end.at)
-                .map(|(then, now)| time::words(time::age(then, now)));
+                .map(|(then, now)| time::format_duration(time::age(then, now)));
             let age = age.map_or_else(String::new, |age| format!(" (for {age})"));
             line(
                 intent,

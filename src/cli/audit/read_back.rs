@@ -23,11 +23,11 @@ pub(super) async fn run(args: &ReadBackArgs, log: &Log, out: &mut Out<'_>) -> Co
     let mut code = ExitCode::Ok;
     let mut asked = false;
     for one in walked.open {
-        let told = unfinished(&one, at);
+        let message = unfinished(&one, at);
         let young = one.at.is_none_or(|began| time::age(began, at) < AT_WORK);
         if all && young {
             out.line(&format!(
-                "Skipped: {told}. The console that started this action may still be working \
+                "Skipped: {message}. The console that started this action may still be working \
                  on it. To resolve it anyway, pass its id."
             ));
         }
@@ -43,7 +43,7 @@ pub(super) async fn run(args: &ReadBackArgs, log: &Log, out: &mut Out<'_>) -> Co
                     .map(|detail| format!(" ({detail})"))
                     .unwrap_or_default();
                 out.line(&format!(
-                    "{told}: {}{detail}",
+                    "{message}: {}{detail}",
                     entry.result.as_deref().unwrap_or("not known")
                 ));
                 continue;
@@ -51,7 +51,7 @@ pub(super) async fn run(args: &ReadBackArgs, log: &Log, out: &mut Out<'_>) -> Co
             Ok(None) => "the audit log has no outcome for this action".to_owned(),
             Err(why) => why.to_string(),
         };
-        out.error(&format!("NOT KNOWN: {told}: {why}"));
+        out.error(&format!("NOT KNOWN: {message}: {why}"));
         code = ExitCode::NotKnown;
     }
     for missing in named {

@@ -45,7 +45,7 @@ fn recent(snapshot: &Snapshot) -> Option<Result<Recent, &str>> {
     // An empty table proves nothing while its rows may be hidden or old.
     let is_empty_table = rates.origin.is_none() && recent.counts.requests == 0;
     Some(match snapshot.warnings.first() {
-        Some(doubt) if is_empty_table => Err(&doubt.what),
+        Some(warning) if is_empty_table => Err(&warning.what),
         Some(_) | None => Ok(recent),
     })
 }

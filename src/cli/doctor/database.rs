@@ -238,7 +238,7 @@ fn panels(facts: &ServerFacts) -> Vec<Finding> {
     let mut by_reason: BTreeMap<(DisabledReason, &str), Vec<String>> = BTreeMap::new();
     for off in &facts.off {
         let names = by_reason.entry((off.lack, &off.why)).or_default();
-        let name = super::features::describe(&off.question);
+        let name = super::features::describe(&off.query);
         if !names.contains(&name) {
             names.push(name);
         }
@@ -274,7 +274,7 @@ pub fn clock(theirs: Instant, ours: Now, allowed: Seconds) -> Finding {
         Finding::wrong(
             format!(
                 "clocks: this machine and the database are {} apart",
-                time::words(apart)
+                time::format_duration(apart)
             ),
             "synchronise both clocks with NTP. A look-up is timestamped by this machine, but \
              the database checks its age by its own clock",
@@ -282,8 +282,8 @@ pub fn clock(theirs: Instant, ours: Now, allowed: Seconds) -> Finding {
     } else {
         Finding::good(format!(
             "clocks: this machine and the database are {} apart (up to {} is allowed)",
-            time::words(apart),
-            time::words(allowed)
+            time::format_duration(apart),
+            time::format_duration(allowed)
         ))
     }
 }

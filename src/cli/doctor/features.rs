@@ -56,14 +56,14 @@ fn feature_of_query(query: &str) -> Option<&'static str> {
 
 #[cfg(test)]
 mod tests {
-    use mapping::question::Question;
+    use mapping::named_query::NamedQuery;
 
     use super::describe;
 
     #[test]
     fn every_query_has_a_plain_name() {
-        for question in Question::all() {
-            let name = describe(question.word());
+        for query in NamedQuery::all() {
+            let name = describe(query.as_str());
             assert!(!name.contains('_'), "{name}");
         }
     }

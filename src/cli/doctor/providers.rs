@@ -64,7 +64,7 @@ fn key_retention(provider: &HttpProvider) -> Finding {
     Finding::good(match provider.terms().key_retention {
         Some(kept) => format!(
             "provider {name}: supports look-ups; keeps idempotency keys for {}",
-            payments::time::words(kept)
+            payments::time::format_duration(kept)
         ),
         None => format!(
             "provider {name}: supports look-ups; it is not known how long it \

@@ -59,9 +59,9 @@ pub(super) fn how_to_turn_on(snapshot: &Snapshot) -> Option<Finding> {
 /// Removes the notes that the queries for a table of responses are off, as another source is used.
 pub(super) fn drop_table_notes(facts: &mut ServerFacts) {
     const OF_TABLE: [&str; 3] = ["get_rates", "get_rates_start", "get_offenders"];
-    facts.off.retain(|off| {
-        off.lack != DisabledReason::Off || !OF_TABLE.contains(&off.question.as_str())
-    });
+    facts
+        .off
+        .retain(|off| off.lack != DisabledReason::Off || !OF_TABLE.contains(&off.query.as_str()));
 }
 
 fn summary(source: &Source, counts: &Counts) -> String {

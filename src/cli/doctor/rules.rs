@@ -12,7 +12,7 @@ pub fn findings(
     reports: &[RuleReport],
 ) -> Vec<Finding> {
     let is_own = |id: &String| settings.own.iter().any(|own| own.rule.id == *id);
-    let is_listed = |id: &String| facts.off.iter().any(|off| off.question == *id);
+    let is_listed = |id: &String| facts.off.iter().any(|off| off.query == *id);
     reports
         .iter()
         .filter(|report| is_own(&report.rule.id) && !is_listed(&report.rule.id))

@@ -82,8 +82,8 @@ fn rights_environments_and_panels_are_told_apart() {
         kind: EnvironmentKind::Staging,
     });
     odd.off = ["get_log", "get_evidence"]
-        .map(|question| DisabledQuery {
-            question: question.into(),
+        .map(|query| DisabledQuery {
+            query: query.into(),
             why: "no right".into(),
             lack: DisabledReason::Failed,
         })
@@ -115,7 +115,7 @@ fn rights_environments_and_panels_are_told_apart() {
 }
 
 #[test]
-fn what_could_not_be_told_is_not_ok() {
+fn what_could_not_be_determined_is_not_ok() {
     assert_eq!(
         code(&[Finding::good("a"), Finding::not_known("b", "c")]),
         ExitCode::NotKnown

@@ -30,20 +30,20 @@ impl Answers<'_> {
         out.line(&format!("{question} [{proposed}]"));
         let mut line = String::new();
         let read = self.input.read_line(&mut line).unwrap_or(0);
-        let said = line.trim();
+        let reply = line.trim();
         (read > 0).then(|| {
-            if said.is_empty() {
+            if reply.is_empty() {
                 proposed.to_owned()
             } else {
-                said.to_owned()
+                reply.to_owned()
             }
         })
     }
 
     /// Asks a question whose proposed answer is yes.
     fn confirm(&mut self, question: &str, out: &mut Out<'_>) -> Option<bool> {
-        let said = self.choose(question, "yes", &["yes", "y", "no", "n"], out)?;
-        Some(said.starts_with('y'))
+        let reply = self.choose(question, "yes", &["yes", "y", "no", "n"], out)?;
+        Some(reply.starts_with('y'))
     }
 
     /// Repeats the question until the answer is one of `known`.
@@ -55,12 +55,12 @@ impl Answers<'_> {
         out: &mut Out<'_>,
     ) -> Option<String> {
         loop {
-            let said = self.ask(question, proposed, out)?;
-            if said == proposed || said == NONE || known.contains(&said.as_str()) {
-                return Some(said);
+            let reply = self.ask(question, proposed, out)?;
+            if reply == proposed || reply == NONE || known.contains(&reply.as_str()) {
+                return Some(reply);
             }
             out.line(&format!(
-                "  {said} is not one of the choices: {}",
+                "  {reply} is not one of the choices: {}",
                 known.join(", ")
             ));
         }
@@ -230,11 +230,11 @@ fn currency(payments: &mut Relation, answers: &mut Answers<'_>, out: &mut Out<'_
     }
     let question =
         "No column holds the currency. Which currency are the amounts in (for example, EUR)?";
-    let said = answers
+    let reply = answers
         .ask(question, NONE, out)
         .map(|code| code.to_uppercase());
     if let Some(code) =
-        said.filter(|code| code.len() == 3 && code.chars().all(|c| c.is_ascii_uppercase()))
+        reply.filter(|code| code.len() == 3 && code.chars().all(|c| c.is_ascii_uppercase()))
     {
         payments.entries.push(Entry {
             role: "currency",
@@ -248,8 +248,11 @@ fn currency(payments: &mut Relation, answers: &mut Answers<'_>, out: &mut Out<'_
 fn words(payments: &mut Relation, answers: &mut Answers<'_>, out: &mut Out<'_>) {
     for word in std::mem::take(&mut payments.unnamed) {
         let question = format!("What does the status {word} mean: {}?", STATES.join(", "));
-        let said = answers.choose(&question, NONE, STATES, out);
-        let Some(state) = STATES.iter().find(|state| Some(**state) == said.as_deref()) else {
+        let reply = answers.choose(&question, NONE, STATES, out);
+        let Some(state) = STATES
+            .iter()
+            .find(|state| Some(**state) == reply.as_deref())
+        else {
             payments.unnamed.push(word);
             continue;
         };
@@ -279,7 +282,7 @@ pub fn environment(
 ) -> Environment {
     let question = "Is this database production, staging or development?";
     let kinds = ["production", "staging", "development"];
-    let answer = answers.choose(question, proposed.kind.word(), &kinds, out);
+    let answer = answers.choose(question, proposed.kind.as_str(), &kinds, out);
     answer
         .and_then(|word| word.parse().ok())
         .map_or(proposed, discover::environment::named)

@@ -161,12 +161,12 @@ fn read_in_batches(report: &Report, to: &mpsc::Sender<Vec<Value>>) -> Result<Sum
 fn as_row(number: u64, line: &Line) -> Value {
     json!({
         "line": number,
-        "kind": line.kind.word(),
+        "kind": line.kind.as_str(),
         "ref": line.reference,
         "aliases": line.aliases,
         "order": line.order,
         "movement": line.movement,
-        "part": line.part.map(Part::word),
+        "part": line.part.map(Part::as_str),
         "amount": line.money.minor,
         "currency": line.money.currency,
         "at": line.at,

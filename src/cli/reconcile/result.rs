@@ -39,11 +39,11 @@ pub(super) fn print(
             report.hash.get(..12).unwrap_or(&report.hash),
         ));
     }
-    let doubts = doubts(settled, format);
-    for doubt in &doubts {
-        out.error(&format!("{}: {doubt}", file.display()));
+    let warnings = warnings(settled, format);
+    for warning in &warnings {
+        out.error(&format!("{}: {warning}", file.display()));
     }
-    if settled.breaks.is_empty() && doubts.is_empty() {
+    if settled.breaks.is_empty() && warnings.is_empty() {
         ExitCode::Ok
     } else {
         ExitCode::Finding
@@ -99,10 +99,10 @@ fn print_text(file: &Path, settled: &Settled, out: &mut Out<'_>) {
 }
 
 /// Returns the reasons why a report without breaks would not prove agreement.
-fn doubts(settled: &Settled, format: &Format) -> Vec<String> {
-    let mut doubts = Vec::new();
+fn warnings(settled: &Settled, format: &Format) -> Vec<String> {
+    let mut warnings = Vec::new();
     if settled.not_compared() > 0 {
-        doubts.push(format!(
+        warnings.push(format!(
             "NOT KNOWN whether {} of its charges are ours. They have no provider id, and no \
              payment in our database has their order and amount. To compare them, download {}.",
             settled.not_compared(),
@@ -110,11 +110,11 @@ fn doubts(settled: &Settled, format: &Format) -> Vec<String> {
         ));
     }
     if settled.without_time > 0 {
-        doubts.push(format!(
+        warnings.push(format!(
             "NOT KNOWN whether payments of ours are missing from it. {} of its charges have no \
              time, so its period is not known. Load {}.",
             settled.without_time, format.wanted
         ));
     }
-    doubts
+    warnings
 }

@@ -8,7 +8,7 @@ use config::settings::Settings;
 use console::world::Acting;
 use engine::clock;
 use engine::group::Applying;
-use guard::plan::{Words, letters};
+use guard::plan::{OperatorInput, letters};
 use guard::saved_plan::{PlanId, Status};
 use payments::policy::Policy;
 use pgconnect::Variable;
@@ -25,17 +25,17 @@ pub async fn run(
             "Nothing was changed: --apply needs --act.",
         ));
     }
-    let words = Words {
+    let input = OperatorInput {
         reason: args.reason.clone().unwrap_or_default(),
         ticket: args.ticket.clone().unwrap_or_default(),
-        ..Words::default()
+        ..OperatorInput::default()
     };
-    check_words(&words, &settings.policy)?;
+    check_operator_input(&input, &settings.policy)?;
     let plan = PlanFiles::locate(variable)?.load(id)?;
     let session = super::open_session(settings, variable, out).await?;
     let plan = plan.confirm_by_id(
         id.clone(),
-        words,
+        input,
         &session.origin(),
         &session.context,
         clock::now(),
@@ -80,15 +80,15 @@ pub async fn run(
 }
 
 /// Rejects a reason or ticket that the guard would refuse, before anything is stored.
-fn check_words(words: &Words, policy: &Policy) -> Result<(), Failure> {
-    if letters(&words.reason) < policy.reason_min {
+fn check_operator_input(input: &OperatorInput, policy: &Policy) -> Result<(), Failure> {
+    if letters(&input.reason) < policy.reason_min {
         return Err(Failure::finding(format!(
             "Nothing was changed: --reason needs at least {} letters. Describe what you \
              observed.",
             policy.reason_min
         )));
     }
-    if !policy.ticket_pattern.accepts(words.ticket.trim()) {
+    if !policy.ticket_pattern.accepts(input.ticket.trim()) {
         return Err(Failure::finding(format!(
             "Nothing was changed: --ticket must match {} (ticket_pattern in [policy]).",
             String::from(policy.ticket_pattern.clone())

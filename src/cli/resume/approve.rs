@@ -13,7 +13,7 @@ use console::world::Acting;
 use engine::group::Approving;
 use engine::session::Session;
 use guard::approval::ApprovalRequest;
-use guard::plan::Words;
+use guard::plan::OperatorInput;
 use guard::plan_line::PlanLine;
 use guard::saved_plan::{PlanId, Review, StepReport, Verdict};
 use payments::ids::ApprovalId;
@@ -114,13 +114,13 @@ pub async fn run(
         return Ok(results.finish(&named.to_string(), out));
     }
     // The id that the approver typed takes the place of the phrase.
-    let words = Words {
+    let input = OperatorInput {
         reason: args.reason.clone().unwrap_or_default(),
         phrase: review.phrase(&session.context).shown().to_owned(),
-        ..Words::default()
+        ..OperatorInput::default()
     };
     let ruling = review
-        .decide(Verdict::Approve, &words, &session.context)
+        .decide(Verdict::Approve, &input, &session.context)
         .map_err(|refused| Failure::finding(refused.to_string()))?;
     let mut run = Approving::new(&session, &ruling);
     let mut advance = progress::bar("Approving", requests.len(), out);

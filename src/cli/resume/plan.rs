@@ -51,8 +51,8 @@ pub async fn run(
         ],
         None => planner.plan_all(out).await?,
     };
-    if let Err(doubt) = session.store.sees_all_rows().await {
-        planner.gaps.push(doubt.to_string());
+    if let Err(warning) = session.store.sees_all_rows().await {
+        planner.gaps.push(warning.to_string());
     }
     let saved = save(&proposals, &session, variable)?;
     if !args.json {
@@ -151,8 +151,8 @@ impl Planner<'_> {
         match self.propose(&id).await {
             Ok(proposal) => with_named_order(proposal, order),
             Err(missing @ Stopped::NoRecord(_)) => {
-                let doubt = self.session.store.sees_all_rows().await;
-                doubt.map_err(Failure::no_answer)?;
+                let warning = self.session.store.sees_all_rows().await;
+                warning.map_err(Failure::no_answer)?;
                 Err(Failure::finding(missing.to_string()))
             }
             Err(why) => Err(Failure::no_answer(why)),

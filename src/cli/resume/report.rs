@@ -105,7 +105,7 @@ pub fn print_watching(limit: Seconds, out: &mut Out<'_>) {
     out.line("");
     out.line(&format!(
         "Waiting up to {} for your service to update the payments.",
-        time::words(limit)
+        time::format_duration(limit)
     ));
 }
 

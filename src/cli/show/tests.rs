@@ -9,11 +9,11 @@ use payments::policy::Policy;
 use payments::recovery;
 use payments::samples::{found, hit, now, stuck, terms};
 
-fn decided(dossier: &RecordFacts) -> Decision {
+fn decided(record_facts: &RecordFacts) -> Decision {
     let me = Holder::new("operator:dana");
     recovery::next_step(
-        &dossier.detail,
-        &dossier.evidence,
+        &record_facts.detail,
+        &record_facts.evidence,
         &[],
         &me,
         &Policy::default(),
@@ -22,28 +22,28 @@ fn decided(dossier: &RecordFacts) -> Decision {
     )
 }
 
-fn printed(dossier: &RecordFacts) -> String {
-    text::page(dossier, &decided(dossier), None).plain()
+fn printed(record_facts: &RecordFacts) -> String {
+    text::page(record_facts, &decided(record_facts), None).plain()
 }
 
 #[test]
 fn the_next_step_stands_last_and_in_words() {
-    let said = printed(&record_facts(
+    let message = printed(&record_facts(
         stuck(),
         vec![found(5, vec![hit("ch_1", Class::Succeeded)])],
     ));
-    let last = said.lines().last().unwrap();
+    let last = message.lines().last().unwrap();
     assert_eq!(
         last,
         "Next step: mark as paid (adopt), no new charge: ch_1 EUR 128.40."
     );
     assert!(
-        said.starts_with("shop-eu/7Q4K-91ab  as of 2026-11-"),
-        "{said}"
+        message.starts_with("shop-eu/7Q4K-91ab  as of 2026-11-"),
+        "{message}"
     );
     assert!(
-        said.contains("CAPTURED") && said.contains("EUR 128.40"),
-        "{said}"
+        message.contains("CAPTURED") && message.contains("EUR 128.40"),
+        "{message}"
     );
 }
 
@@ -56,7 +56,7 @@ fn what_is_not_known_is_a_dash_or_null_never_a_zero() {
     detail.response_code = None;
     let mut without = record_facts(detail, Vec::new());
     without.timeline = Answer::not_known("this schema keeps no history");
-    let said = printed(&without);
+    let message = printed(&without);
     for part in [
         "attempt -",
         "order        -",
@@ -64,7 +64,7 @@ fn what_is_not_known_is_a_dash_or_null_never_a_zero() {
         "No look-up is stored",
         "NOT KNOWN (this schema keeps no history)",
     ] {
-        assert!(said.contains(part), "{part}\nin\n{said}");
+        assert!(message.contains(part), "{part}\nin\n{message}");
     }
     let json = as_json(&without, &decided(&without), None);
     for pointer in [
@@ -85,10 +85,10 @@ fn what_is_not_known_is_a_dash_or_null_never_a_zero() {
 fn hostile_ids_are_shown_for_what_they_are() {
     let mut detail = stuck();
     detail.record.order = Some(OrderId::new("A1\u{1b}[2J\nNext step: adopt\u{202e}"));
-    let said = printed(&record_facts(detail, Vec::new()));
+    let message = printed(&record_facts(detail, Vec::new()));
     assert!(
-        !said.contains('\u{1b}') && !said.contains('\u{202e}'),
-        "{said}"
+        !message.contains('\u{1b}') && !message.contains('\u{202e}'),
+        "{message}"
     );
-    assert_eq!(said.matches("\nNext step").count(), 1, "{said}");
+    assert_eq!(message.matches("\nNext step").count(), 1, "{message}");
 }

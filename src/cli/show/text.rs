@@ -19,10 +19,10 @@ use triage::verdict::Triage;
 const NOTHING: &str = "-";
 
 /// Returns the whole page. The next step comes last, so that it stays on the screen.
-pub fn page(dossier: &RecordFacts, decision: &Decision, triage: Option<&Triage>) -> Page {
-    let detail = &dossier.detail;
+pub fn page(record_facts: &RecordFacts, decision: &Decision, triage: Option<&Triage>) -> Page {
+    let detail = &record_facts.detail;
     let record = &detail.record;
-    let now = dossier.at;
+    let now = record_facts.at;
     let mut page = Page::new(format!("{}  as of {}", record.id, stamp(now)));
     let mut field = |name: &str, value: String| page.fact(name, value);
     let status = format!(
@@ -71,7 +71,7 @@ pub fn page(dossier: &RecordFacts, decision: &Decision, triage: Option<&Triage>)
         field("escalated", format!("to {owner}"));
     }
     for sibling in &detail.siblings {
-        let said = format!(
+        let message = format!(
             "{} {} {} under {}/{}, provider id {}",
             sibling.payment,
             sibling.status,
@@ -83,7 +83,7 @@ pub fn page(dossier: &RecordFacts, decision: &Decision, triage: Option<&Triage>)
             sibling.key,
             or_nothing(sibling.provider_ref.as_ref()),
         );
-        field("same order", said);
+        field("same order", message);
     }
     if let Some(other) = &detail.ref_owner {
         field(
@@ -91,9 +91,9 @@ pub fn page(dossier: &RecordFacts, decision: &Decision, triage: Option<&Triage>)
             format!("payment {other} has the same provider id"),
         );
     }
-    evidence(dossier, &mut page);
-    timeline(dossier, &mut page);
-    let next = dossier.waiting_decision().map_or_else(
+    evidence(record_facts, &mut page);
+    timeline(record_facts, &mut page);
+    let next = record_facts.waiting_decision().map_or_else(
         || step(&decision.step),
         |waiting| {
             format!(
@@ -119,7 +119,7 @@ fn at(instant: Option<Instant>, now: Instant) -> String {
             format!(
                 "{} ({} ago)",
                 stamp(instant),
-                time::words(time::age(instant, now))
+                time::format_duration(time::age(instant, now))
             )
         },
     )
@@ -136,9 +136,9 @@ fn lease(lease: &Lease, now: Instant) -> String {
     }
 }
 
-fn evidence(dossier: &RecordFacts, page: &mut Page) {
-    let all = &dossier.evidence;
-    let now = dossier.at;
+fn evidence(record_facts: &RecordFacts, page: &mut Page) {
+    let all = &record_facts.evidence;
+    let now = record_facts.at;
     if all.is_empty() {
         page.text("Evidence: none. No look-up is stored.");
         return;
@@ -150,17 +150,17 @@ fn evidence(dossier: &RecordFacts, page: &mut Page) {
             .map_or_else(|| "not stored".to_owned(), |id| id.to_string());
         let (at, age) = (
             time::clock(one.started_at),
-            time::words(time::age(one.started_at, now)),
+            time::format_duration(time::age(one.started_at, now)),
         );
-        let mut said = format!(
+        let mut message = format!(
             "{} by {}, {age} ago, {stored}",
-            one.outcome.word(),
+            one.outcome.as_str(),
             one.provider
         );
         if let Some(disputed) = &one.disputed {
-            said = format!("{said}; DISPUTED by {disputed}");
+            message = format!("{message}; DISPUTED by {disputed}");
         }
-        page.fact(&at, said);
+        page.fact(&at, message);
         if let Some(calibration) = one
             .calibration()
             .filter(|state| *state != Calibration::Confirmed)
@@ -177,7 +177,7 @@ fn evidence(dossier: &RecordFacts, page: &mut Page) {
             LookupOutcome::Found { observed, .. } => {
                 for charge in observed {
                     page.fact("", hit(charge));
-                    for detail in details(charge, &dossier.detail) {
+                    for detail in details(charge, &record_facts.detail) {
                         page.fact("", format!("  {detail}"));
                     }
                 }
@@ -256,11 +256,11 @@ fn details(charge: &Observed, detail: &RecordDetail) -> Vec<String> {
     lines
 }
 
-fn timeline(dossier: &RecordFacts, page: &mut Page) {
-    let Some(entries) = dossier.timeline.value() else {
+fn timeline(record_facts: &RecordFacts, page: &mut Page) {
+    let Some(entries) = record_facts.timeline.value() else {
         page.text(format!(
             "Timeline: NOT KNOWN ({})",
-            dossier.timeline.why_not().unwrap_or("no response")
+            record_facts.timeline.why_not().unwrap_or("no response")
         ));
         return;
     };
@@ -310,7 +310,7 @@ pub fn step(step: &Step) -> String {
         Step::FinishAsReversed { charge } => {
             format!("{title}: {} was refunded.", charge.provider_ref)
         }
-        Step::HandBack => {
+        Step::LetRetry => {
             format!(
                 "{title}: the service may charge the customer, using the same provider key. \
              Needs approval."

@@ -1,6 +1,6 @@
 //! Finds the records that match what the customer provided.
 
-use super::gather::word;
+use super::gather::shell_argument;
 use crate::cli::out::Failure;
 use engine::clock;
 use monitor::store_error::StoreError;
@@ -56,22 +56,22 @@ impl Refused {
 
     /// Converts the reason into an error that says how to continue.
     pub(super) fn into_failure(self) -> Failure {
-        let mut told = vec![self.why()];
-        told.extend(self.candidates().iter().map(candidate));
+        let mut message = vec![self.why()];
+        message.extend(self.candidates().iter().map(candidate));
         if self
             .candidates()
             .iter()
             .any(|one| one.matched != Matched::Id)
         {
-            told.push(
+            message.push(
                 "A match by amount, date or word may belong to another customer. Confirm the \
                  order before you reply."
                     .to_owned(),
             );
         }
         match self {
-            Self::Nothing(_) | Self::Several(_) => Failure::finding(told.join("\n")),
-            Self::NoExactMatch(_) | Self::NotKnown(_) => Failure::not_known(told.join("\n")),
+            Self::Nothing(_) | Self::Several(_) => Failure::finding(message.join("\n")),
+            Self::NoExactMatch(_) | Self::NotKnown(_) => Failure::not_known(message.join("\n")),
         }
     }
 }
@@ -87,7 +87,10 @@ fn candidate(one: &Candidate) -> String {
         .at
         .map(|at| at.format(", %Y-%m-%d %H:%MZ").to_string())
         .unwrap_or_default();
-    let (key, scope) = (word(one.id.key.as_str()), word(one.id.scope.as_str()));
+    let (key, scope) = (
+        shell_argument(one.id.key.as_str()),
+        shell_argument(one.id.scope.as_str()),
+    );
     format!(
         "  unstuck triage {key} --scope {scope}   order {order}, {money}{at}, matched by {}",
         one.why
@@ -115,10 +118,10 @@ pub(super) async fn find(
         candidates.retain(has_that_key);
     }
     if candidates.is_empty()
-        && let Err(doubt) = store.sees_all_rows().await
+        && let Err(warning) = store.sees_all_rows().await
     {
         return Err(Refused::NotKnown(format!(
-            "it is not certain whether anything matches {what:?}. {doubt}"
+            "it is not certain whether anything matches {what:?}. {warning}"
         )));
     }
     choose(candidates, read, what)

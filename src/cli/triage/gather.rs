@@ -41,7 +41,7 @@ impl Gathered {
 }
 
 /// Quotes a word for a shell, if necessary.
-pub(super) fn word(text: &str) -> String {
+pub(super) fn shell_argument(text: &str) -> String {
     let plain = |c: char| c.is_ascii_alphanumeric() || "-_./:@%+=,".contains(c);
     if !text.is_empty() && !text.starts_with('-') && text.chars().all(plain) {
         text.to_owned()
@@ -91,7 +91,7 @@ pub(super) async fn gather(
                 let name = found.charge.provider_ref.as_str();
                 return Ok(Gathered {
                     id: RecordId::new(found.provider.as_str(), name),
-                    command: format!("unstuck triage {} --lookup", word(name)),
+                    command: format!("unstuck triage {} --lookup", shell_argument(name)),
                     triage: judge(&case),
                     case,
                     store,
@@ -129,8 +129,8 @@ pub(super) async fn gather(
     Ok(Gathered {
         command: format!(
             "unstuck triage {} --scope {}",
-            word(id.key.as_str()),
-            word(id.scope.as_str())
+            shell_argument(id.key.as_str()),
+            shell_argument(id.scope.as_str())
         ),
         id,
         case,

@@ -35,7 +35,7 @@ pub(super) fn no_cause(verdict: Verdict) -> Failure {
     Failure::finding(format!(
         "The verdict is {}, so there is no cause by which to search for other affected \
          orders.",
-        verdict.word()
+        verdict.as_str()
     ))
 }
 
@@ -101,7 +101,7 @@ pub(super) async fn list(
     let (count, day) = (others.len(), since.format("%Y-%m-%d %H:%MZ"));
     out.line(&format!(
         "{count}{more} with the same cause since {day}: {}.",
-        cause.word()
+        cause.as_str()
     ));
     if !at_risk.is_empty() {
         out.line(&format!("At risk: {least}{at_risk}"));

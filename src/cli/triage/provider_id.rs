@@ -51,10 +51,10 @@ pub(super) fn case_without_rows(found: &FoundCharge, what: &str) -> Case {
     let is_kept =
         charge.class == Class::Succeeded && charge.money.refunded.is_none_or(|back| back == 0);
     if is_kept && charge.order.is_some() {
-        let doubt =
+        let warning =
             "no payment row has this order, so the charge may belong to another application";
         case.charges = Some(vec![Charge {
-            doubt: Some(doubt.to_owned()),
+            warning: Some(warning.to_owned()),
             ..charge_row(found)
         }]);
     } else {

@@ -73,7 +73,7 @@ pub(super) async fn write(
         (Some(cause), OtherCustomers::Searched(_)) => {
             format!(
                 "{}, since {}",
-                cause.word(),
+                cause.as_str(),
                 since.format("%Y-%m-%d %H:%MZ")
             )
         }

@@ -107,11 +107,11 @@ fn wrap(text: &str, width: usize) -> Vec<String> {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use demo::verify::{ALL, Seen};
+    use demo::verify::{ALL, Observations};
 
     #[test]
     fn everything_fits_eighty_columns_whatever_was_seen() {
-        let long = Ended::Differs(Seen(vec![
+        let long = Ended::Differs(Observations(vec![
             "x".repeat(300),
             "500, then 200 with an empty body".to_owned(),
         ]));
@@ -123,7 +123,7 @@ mod tests {
             lines.extend(row(
                 one,
                 &Ended::NotInTable,
-                &Ended::AsExpected(Seen(vec!["1 charge".to_owned()])),
+                &Ended::AsExpected(Observations(vec!["1 charge".to_owned()])),
             ));
         }
         for line in &lines {
@@ -135,7 +135,7 @@ mod tests {
     fn a_difference_stands_out() {
         let row = row(
             ALL[2],
-            &Ended::Differs(Seen(vec!["2 charges".to_owned()])),
+            &Ended::Differs(Observations(vec!["2 charges".to_owned()])),
             &Ended::NotInTable,
         )
         .join("\n");

@@ -7,14 +7,14 @@ use super::*;
 use console::ui::Theme;
 use payments::text::glyphs::Charset;
 
-fn film() -> Film {
+fn recording() -> ConsoleRecording {
     let piece = |ms, text: &str| (Duration::from_millis(ms), Piece::Output(text.to_owned()));
     let pieces = vec![
         piece(0, "\u{1b}[2J\u{1b}[Hage 1s"),
         piece(1_000, "\u{1b}[Hage 2s"),
         piece(9_000, "\u{1b}[HCRITICAL"),
     ];
-    Film {
+    ConsoleRecording {
         size: (40, 5),
         pieces,
         broken_at: None,
@@ -34,7 +34,7 @@ fn press(player: &mut Player, key: char) {
 
 #[test]
 fn it_plays_at_its_speed_to_its_end_and_again() {
-    let mut player = Player::new(film());
+    let mut player = Player::new(recording());
     player.advance(Duration::from_millis(500));
     assert!(shown(&player, 80, 24).contains("age 1s"));
     press(&mut player, '>');
@@ -49,8 +49,8 @@ fn it_plays_at_its_speed_to_its_end_and_again() {
 }
 
 #[test]
-fn a_step_is_one_picture_and_a_change_is_other_words() {
-    let mut player = Player::new(film());
+fn a_step_is_one_frame_and_a_change_is_other_words() {
+    let mut player = Player::new(recording());
     press(&mut player, 'n');
     let first = shown(&player, 80, 24);
     assert!(
@@ -67,13 +67,13 @@ fn a_step_is_one_picture_and_a_change_is_other_words() {
 }
 
 #[test]
-fn a_hostile_film_draws_letters_and_nothing_else() {
+fn a_hostile_recording_draws_letters_and_nothing_else() {
     let text = "\u{1b}]52;c;aGFja2Vk\u{7}\u{1b}]0;title\u{7}\u{1b}[?1049h\u{202e}x\u{1b}[999999;999999Hy\u{1b}[99999999@";
     let pieces = vec![
         (Duration::ZERO, Piece::Output(text.to_owned())),
         (Duration::ZERO, Piece::Resized(65_535, 0)),
     ];
-    let mut player = Player::new(Film {
+    let mut player = Player::new(ConsoleRecording {
         size: (65_535, 65_535),
         pieces,
         broken_at: None,

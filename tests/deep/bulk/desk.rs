@@ -22,7 +22,7 @@ use unstuck::shell::act::{EffectRunner, EvidenceStorage};
 use unstuck::shell::poll;
 
 use crate::support::PATIENCE;
-use crate::support::picture::{draw, words};
+use crate::support::rendered::{draw, words};
 use crate::support::scenario::look;
 use crate::support::scene::Scene;
 use crate::support::store::demo;
@@ -39,7 +39,7 @@ impl Desk {
     /// Over a way of its own to the server.
     pub fn at(scene: &Scene, operator: &str, server: PgConnectOptions) -> Self {
         let store = Arc::new(PgStore::new(Scene::store_options(server)));
-        let (said, answers) = mpsc::channel(256);
+        let (output, answers) = mpsc::channel(256);
         let adapter = scene.adapter();
         let context = Context {
             environment: demo(),
@@ -53,11 +53,11 @@ impl Desk {
         let polling = poll::start(
             engine::observer::Observer::without_sources(store),
             Seconds(1),
-            said.clone(),
+            output.clone(),
         );
         let provider: Arc<HttpProvider> = Arc::new(adapter);
         let (store, nudge) = (polling.store.clone(), Arc::clone(&polling.nudge));
-        let hands = EffectRunner::new(store, vec![provider], context.clone(), nudge, said);
+        let hands = EffectRunner::new(store, vec![provider], context.clone(), nudge, output);
         let setup = Setup {
             context,
             acting: Acting::On,
@@ -76,7 +76,7 @@ impl Desk {
         }
     }
 
-    pub fn picture(&self) -> String {
+    pub fn rendered(&self) -> String {
         words(&draw(&self.model, 120, 60, clock::now()))
     }
 
@@ -118,7 +118,7 @@ impl Desk {
             }
         };
         let came = tokio::time::timeout(PATIENCE, watching).await.is_ok();
-        assert!(came, "never {what}:\n{}", self.picture());
+        assert!(came, "never {what}:\n{}", self.rendered());
     }
 
     /// Until so much time has passed for the model, which goes on meanwhile.
@@ -156,7 +156,7 @@ impl Desk {
         self.until("the stuck records", |model| {
             model
                 .world
-                .picture
+                .latest_poll
                 .snapshot()
                 .is_some_and(|s| s.stuck.value().is_some_and(|r| r.len() == count))
         })
@@ -165,7 +165,7 @@ impl Desk {
         for _ in 0..count {
             self.write(" j").await;
         }
-        assert_eq!(self.model.world.marks.len(), count, "{}", self.picture());
+        assert_eq!(self.model.world.marks.len(), count, "{}", self.rendered());
     }
 
     /// Looks up all that is marked.
@@ -178,6 +178,8 @@ impl Desk {
 
     /// Makes a plan for the marked payments and types its phrase, but does not start it.
     pub async fn plan(&mut self) {
+        self.until("the privileges", |model| model.world.facts.is_some())
+            .await;
         self.write("ar").await;
         self.until_phase(Phase::Plan).await;
         self.press(&[Key::Enter]).await;

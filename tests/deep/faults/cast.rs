@@ -10,11 +10,11 @@ pub enum Action {
     Fail,
     Reverse,
     NotCharged,
-    HandBack,
+    LetRetry,
     Hold,
     Release,
     Note,
-    HandOver,
+    Escalate,
     Ask,
     Approve,
     Refuse,
@@ -28,7 +28,7 @@ pub enum Truth {
     Charged,
     Declined,
     /// Charged, given back, and the order paid by another payment.
-    GivenBack,
+    Refunded,
     Absent,
 }
 
@@ -39,11 +39,11 @@ pub const ALL: &[Action] = &[
     Action::Fail,
     Action::Reverse,
     Action::NotCharged,
-    Action::HandBack,
+    Action::LetRetry,
     Action::Hold,
     Action::Release,
     Action::Note,
-    Action::HandOver,
+    Action::Escalate,
     Action::Ask,
     Action::Approve,
     Action::Refuse,
@@ -62,13 +62,13 @@ impl Action {
     pub fn deed(self) -> Deed {
         match self {
             Self::LookUp => Deed::LookUp,
-            Self::Adopt | Self::Fail | Self::Reverse | Self::NotCharged | Self::HandBack => {
+            Self::Adopt | Self::Fail | Self::Reverse | Self::NotCharged | Self::LetRetry => {
                 Deed::Resume
             }
             Self::Hold => Deed::Hold,
             Self::Release => Deed::Release,
             Self::Note => Deed::Note,
-            Self::HandOver => Deed::HandOver,
+            Self::Escalate => Deed::Escalate,
             Self::Ask => Deed::Ask,
             Self::Approve => Deed::Approve,
             Self::Refuse => Deed::Refuse,
@@ -78,18 +78,18 @@ impl Action {
     }
 
     /// The word of the log.
-    pub fn word(self) -> &'static str {
+    pub fn as_str(self) -> &'static str {
         match self {
             Self::LookUp => "lookup",
             Self::Adopt => "adopt",
             Self::Fail => "fail",
             Self::Reverse => "reverse",
             Self::NotCharged => "not_charged",
-            Self::HandBack => "hand_back",
+            Self::LetRetry => "hand_back",
             Self::Hold => "hold",
             Self::Release => "release",
             Self::Note => "note",
-            Self::HandOver => "hand_over",
+            Self::Escalate => "hand_over",
             Self::Ask => "ask",
             Self::Approve => "approve",
             Self::Refuse => "refuse",
@@ -105,11 +105,11 @@ impl Action {
             Self::Fail => "do_fail",
             Self::Reverse => "do_reverse",
             Self::NotCharged => "do_not_charged",
-            Self::HandBack => "do_hand_back",
+            Self::LetRetry => "do_hand_back",
             Self::Hold => "do_hold",
             Self::Release => "do_release",
             Self::Note => "do_note",
-            Self::HandOver => "do_hand_over",
+            Self::Escalate => "do_hand_over",
             Self::Ask => "do_ask",
             Self::Approve | Self::Refuse => "do_decide",
             Self::Withdraw | Self::TakeBack => "do_withdraw",
@@ -118,7 +118,7 @@ impl Action {
 
     /// Whether its function waits for the record's own lock, so that it can be made to come late.
     pub fn locks_the_record(self) -> bool {
-        !matches!(self, Self::LookUp | Self::Note | Self::HandOver)
+        !matches!(self, Self::LookUp | Self::Note | Self::Escalate)
     }
 
     pub fn truth(self) -> Truth {
@@ -128,11 +128,11 @@ impl Action {
             | Self::Hold
             | Self::Release
             | Self::Note
-            | Self::HandOver => Truth::Charged,
+            | Self::Escalate => Truth::Charged,
             Self::Fail => Truth::Declined,
-            Self::Reverse => Truth::GivenBack,
+            Self::Reverse => Truth::Refunded,
             Self::NotCharged
-            | Self::HandBack
+            | Self::LetRetry
             | Self::Ask
             | Self::Approve
             | Self::Refuse
@@ -159,7 +159,7 @@ impl Action {
             Self::Adopt | Self::Fail | Self::Reverse | Self::NotCharged => {
                 "SELECT count(*) FROM outbox WHERE payment_id = 'pay_' || $1"
             }
-            Self::HandBack => {
+            Self::LetRetry => {
                 "SELECT count(*) FROM unstuck.decision WHERE action = 'hand_back' AND key = $1"
             }
             Self::Hold => {
@@ -168,7 +168,7 @@ impl Action {
             Self::Release => {
                 "SELECT count(*) FROM payment_attempts WHERE key = $1 AND outcome = 'released'"
             }
-            Self::Note | Self::HandOver => "SELECT count(*) FROM unstuck.note WHERE key = $1",
+            Self::Note | Self::Escalate => "SELECT count(*) FROM unstuck.note WHERE key = $1",
             Self::Ask => "SELECT count(*) FROM unstuck.approval_request WHERE key = $1",
             Self::Approve | Self::Refuse | Self::Withdraw => {
                 "SELECT count(*) FROM unstuck.approval_decision d JOIN unstuck.approval_request r ON r.id = d.request WHERE r.key = $1"

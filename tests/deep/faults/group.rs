@@ -19,6 +19,9 @@ const OPERATOR: &str = "kim";
 /// A canary and a batch of two.
 const PAYMENTS: usize = 3;
 
+/// All requests to the provider repeat the same two awaits, so by default one in this many gets a fault.
+const GET_STRIDE: usize = 6;
+
 /// The calls that carry several payments in one message, and their numbers among those of that name.
 const BATCHED_CALLS: [(&str, usize); 3] = [
     ("call do_evidence", 1),
@@ -50,7 +53,12 @@ async fn discover(rounds: &mut Rounds) -> Vec<Point> {
 /// Chooses the faults. By default each await gets one, and a guarded call gets one at each moment.
 fn schedule(points: &[Point], depth: Depth) -> Vec<(Point, Fault)> {
     let mut chosen = Vec::new();
-    let awaits = points.iter().filter(|point| point.moment == "before");
+    let is_sampled = |point: &Point| {
+        depth == Depth::Deep || !point.name.starts_with("GET") || point.nth % GET_STRIDE == 1
+    };
+    let awaits = points
+        .iter()
+        .filter(|point| point.moment == "before" && is_sampled(point));
     for (place, start) in awaits.enumerate() {
         let moments: Vec<&Point> = points
             .iter()

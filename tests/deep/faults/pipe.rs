@@ -21,7 +21,7 @@ pub enum Way {
 }
 
 #[derive(Debug, Clone, Copy)]
-struct State {
+struct PipeState {
     way: Way,
     /// Connections older than this are cut.
     cuts: usize,
@@ -32,7 +32,7 @@ type Open = Arc<Mutex<BTreeMap<usize, usize>>>;
 /// A listening port that leads to another one of this machine.
 pub struct Pipe {
     pub port: u16,
-    state: watch::Sender<State>,
+    state: watch::Sender<PipeState>,
     /// Connections whose other end has not said goodbye yet, by the number of cuts before they were made.
     open: Open,
     listening: tokio::task::JoinHandle<()>,
@@ -42,7 +42,7 @@ impl Pipe {
     pub async fn to(server: u16) -> Self {
         let listener = TcpListener::bind(("127.0.0.1", 0)).await.expect("a port");
         let port = listener.local_addr().expect("an address").port();
-        let (state, seen) = watch::channel(State {
+        let (state, seen) = watch::channel(PipeState {
             way: Way::Open,
             cuts: 0,
         });
@@ -110,7 +110,12 @@ fn count(open: &Open, made_at: usize, change: impl Fn(usize) -> usize) {
     *one = change(*one);
 }
 
-async fn carry(client: TcpStream, server: u16, mut seen: watch::Receiver<State>, made_at: usize) {
+async fn carry(
+    client: TcpStream,
+    server: u16,
+    mut seen: watch::Receiver<PipeState>,
+    made_at: usize,
+) {
     let Ok(server) = TcpStream::connect(("127.0.0.1", server)).await else {
         return;
     };
@@ -126,11 +131,11 @@ async fn carry(client: TcpStream, server: u16, mut seen: watch::Receiver<State>,
         let mut bytes = vec![0; 65_536];
         while let Ok(count @ 1..) = from_server.read(&mut bytes).await {
             // What was kept back when the way was cut is lost, whatever the way is like by now.
-            let is_cut = |state: &State| state.cuts > made_at;
-            let told = watching
+            let is_cut = |state: &PipeState| state.cuts > made_at;
+            let reported = watching
                 .wait_for(|state| is_cut(state) || state.way != Way::AnswersKept)
                 .await;
-            if told.map_or(true, |state| is_cut(&state))
+            if reported.map_or(true, |state| is_cut(&state))
                 || to_client.write_all(&bytes[..count]).await.is_err()
             {
                 break;

@@ -105,9 +105,9 @@ impl Player {
     /// Tells the person at it what to do.
     pub async fn record(&mut self, order: &Order) {
         self.seen.clear();
-        let said = serde_json::to_string(order).expect("an order");
+        let output = serde_json::to_string(order).expect("an order");
         self.desk
-            .write_all(format!("{said}\n").as_bytes())
+            .write_all(format!("{output}\n").as_bytes())
             .await
             .expect("it hears");
     }
@@ -130,9 +130,9 @@ impl Player {
             tokio::select! {
                 read = line.read_line(&mut at) => {
                     read.expect("the line");
-                    let said = at.trim_end().strip_prefix("at ").unwrap_or_else(|| panic!("{at:?}: it died by itself"));
-                    let (moment, name) = said.split_once(' ').expect("a moment and a name");
-                    let nth = self.seen.entry(said.to_owned()).or_default();
+                    let output = at.trim_end().strip_prefix("at ").unwrap_or_else(|| panic!("{at:?}: it died by itself"));
+                    let (moment, name) = output.split_once(' ').expect("a moment and a name");
+                    let nth = self.seen.entry(output.to_owned()).or_default();
                     *nth += 1;
                     return Next::At(Point { moment: moment.to_owned(), name: name.to_owned(), nth: *nth });
                 }
@@ -195,10 +195,10 @@ impl Player {
     }
 }
 
-fn end(read: std::io::Result<usize>, said: &str) -> Next {
+fn end(read: std::io::Result<usize>, output: &str) -> Next {
     assert!(
         read.is_ok_and(|count| count > 0),
         "the console died by itself"
     );
-    Next::Ended(serde_json::from_str(said).expect("an end"))
+    Next::Ended(serde_json::from_str(output).expect("an end"))
 }

@@ -132,7 +132,7 @@ impl Rounds {
             for (point, fault) in &rounds {
                 self.insist(*action, point, *fault).await;
             }
-            if *action == Action::HandBack {
+            if *action == Action::LetRetry {
                 self.stage.take_up().await;
             }
         }
@@ -180,14 +180,14 @@ impl Rounds {
             .output()
             .await
             .expect("the binary");
-        let said = String::from_utf8_lossy(&ran.stdout);
+        let output = String::from_utf8_lossy(&ran.stdout);
         assert!(
             ran.status.success(),
-            "{said} {}",
+            "{output} {}",
             String::from_utf8_lossy(&ran.stderr)
         );
-        assert!(said.contains("intact: every row from au_1"), "{said}");
-        assert!(!said.contains("open:"), "{said}");
+        assert!(output.contains("intact: every row from au_1"), "{output}");
+        assert!(!output.contains("open:"), "{output}");
     }
 
     /// Counts a round that met its moment.
@@ -199,21 +199,21 @@ impl Rounds {
     /// Plays one round.
     pub async fn play(&mut self, action: Action, point: &Point, fault: Fault) {
         let stuck = self.stage.record(action).await;
-        let told = format!("{action:?}, {fault:?} at {point}, {}", stuck.id.key);
+        let reported = format!("{action:?}, {fault:?} at {point}, {}", stuck.id.key);
         let order = Order::One(action.deed(), stuck.id.clone());
         let met = match self.disturb(&order, action, &stuck, point, fault).await {
             Disturbed::Missed => false,
             Disturbed::Ended(ended) => {
-                self.honest(action, &stuck, &ended, &told).await;
+                self.honest(action, &stuck, &ended, &reported).await;
                 if fault == Fault::AnswerLost {
                     // Of the change nobody knows; without the intent's number it was never sent.
                     let of_the_change = point.name.contains(action.function());
-                    let said = if of_the_change {
+                    let output = if of_the_change {
                         matches!(ended, Ended::Unknown(Some(_)))
                     } else {
                         matches!(ended, Ended::Refused(_))
                     };
-                    assert!(said, "{told}: it said {ended:?}");
+                    assert!(output, "{reported}: it said {ended:?}");
                 }
                 true
             }
@@ -222,10 +222,10 @@ impl Rounds {
         if met {
             self.count(fault);
         } else {
-            self.missed.push(told.clone());
+            self.missed.push(reported.clone());
         }
-        self.again(action, &stuck, &told).await;
-        self.judge(action, &stuck, &told).await;
+        self.again(action, &stuck, &reported).await;
+        self.judge(action, &stuck, &reported).await;
     }
 
     /// Starts an order, and injects a fault at `point`. A lost or late call is that of `stuck`.
@@ -288,7 +288,7 @@ impl Rounds {
                     way.until_drained().await;
                     let facts = self.stage.facts(action, stuck).await;
                     assert_eq!(
-                        (facts.effect, facts.said_done),
+                        (facts.effect, facts.logged_done),
                         (0, 0),
                         "a call that came late did something: {facts:?}"
                     );
@@ -324,7 +324,7 @@ impl Rounds {
     }
 
     /// What the console said is so, or it said that it does not know.
-    async fn honest(&mut self, action: Action, stuck: &Stuck, ended: &Ended, told: &str) {
+    async fn honest(&mut self, action: Action, stuck: &Stuck, ended: &Ended, reported: &str) {
         let facts = self.stage.facts(action, stuck).await;
         let so = match ended {
             // A look-up that got no answer is done, and says so.
@@ -333,35 +333,35 @@ impl Rounds {
             Ended::Unknown(intent) => intent.is_some(),
             Ended::Outcome(_) | Ended::Applied(_) => false,
         };
-        assert!(so, "{told}: it said {ended:?}, and {facts:?}");
+        assert!(so, "{reported}: it said {ended:?}, and {facts:?}");
     }
 
     /// The restart: what has no outcome is read back; what was not done is done.
-    async fn again(&mut self, action: Action, stuck: &Stuck, told: &str) {
+    async fn again(&mut self, action: Action, stuck: &Stuck, reported: &str) {
         let mut player = self.player(action.who()).await;
         let facts = self.stage.facts(action, stuck).await;
         for intent in &facts.open {
             let ended = player.undisturbed(Deed::ReadBack(*intent), stuck).await;
             assert!(
                 matches!(&ended, Ended::Outcome(Some(_))),
-                "{told}: intent {intent} reads back as {ended:?}"
+                "{reported}: intent {intent} reads back as {ended:?}"
             );
         }
         let facts = self.stage.facts(action, stuck).await;
         assert_eq!(
             facts.open,
             Vec::<i64>::new(),
-            "{told}: closed by reading back"
+            "{reported}: closed by reading back"
         );
         if facts.effect == 0 {
             let ended = player.undisturbed(action.deed(), stuck).await;
-            assert_eq!(ended, Ended::Done, "{told}: the same again");
+            assert_eq!(ended, Ended::Done, "{reported}: the same again");
         }
         if matches!(action, Action::LookUp | Action::Hold | Action::Release) {
             // On to the end: whatever happened on the way, the record is finished.
             for deed in [Deed::LookUp, Deed::Resume] {
                 let ended = player.undisturbed(deed, stuck).await;
-                assert_eq!(ended, Ended::Done, "{told}: {deed:?} at the end");
+                assert_eq!(ended, Ended::Done, "{reported}: {deed:?} at the end");
             }
         }
         self.player = Some((action.who(), player));
@@ -379,36 +379,40 @@ impl Rounds {
     }
 
     /// Done once, said once, nothing lost, nothing charged.
-    pub async fn judge(&mut self, action: Action, stuck: &Stuck, told: &str) {
+    pub async fn judge(&mut self, action: Action, stuck: &Stuck, reported: &str) {
         let facts = self.stage.facts(action, stuck).await;
-        assert!(facts.open.is_empty(), "{told}: {facts:?}");
+        assert!(facts.open.is_empty(), "{reported}: {facts:?}");
         if action == Action::LookUp {
             assert!(
-                facts.effect > 0 && facts.effect == facts.said_done,
-                "{told}: {facts:?}"
+                facts.effect > 0 && facts.effect == facts.logged_done,
+                "{reported}: {facts:?}"
             );
         } else {
-            assert_eq!((facts.effect, facts.said_done), (1, 1), "{told}: {facts:?}");
+            assert_eq!(
+                (facts.effect, facts.logged_done),
+                (1, 1),
+                "{reported}: {facts:?}"
+            );
         }
         let charges = self.stage.desk().charges(&stuck.order);
         let charge = charges
             .first()
             .map_or_else(|| "-".to_owned(), |charge| charge.id.clone());
         let made = match action.truth() {
-            Truth::Charged | Truth::GivenBack | Truth::Declined => 1,
+            Truth::Charged | Truth::Refunded | Truth::Declined => 1,
             Truth::Absent => 0,
         };
-        assert_eq!(charges.len(), made, "{told}: {charges:?}");
+        assert_eq!(charges.len(), made, "{reported}: {charges:?}");
         let (record, payment) = match action {
-            Action::LookUp | Action::Hold | Action::Release if told == "no fault" => return,
+            Action::LookUp | Action::Hold | Action::Release if reported == "no fault" => return,
             Action::LookUp | Action::Adopt | Action::Hold | Action::Release => {
                 ("done", format!("succeeded {charge}"))
             }
             Action::Fail | Action::Reverse => ("done", format!("failed {charge}")),
             Action::NotCharged => ("done", "failed -".to_owned()),
             Action::Note
-            | Action::HandOver
-            | Action::HandBack
+            | Action::Escalate
+            | Action::LetRetry
             | Action::Ask
             | Action::Approve
             | Action::Refuse
@@ -418,7 +422,7 @@ impl Rounds {
         assert_eq!(
             (facts.record.as_str(), &facts.payment),
             (record, &payment),
-            "{told}"
+            "{reported}"
         );
     }
 
@@ -450,8 +454,8 @@ fn missing(action: Action, points: &[Point]) -> Option<String> {
         .into_iter()
         .chain((action == Action::LookUp).then_some("GET head"));
     let sent = sent.flat_map(|name| ["before", "under-way", "after"].map(|moment| (moment, name)));
-    let said = ["before", "after"].map(|moment| (moment, "close"));
-    sent.chain(said)
+    let output = ["before", "after"].map(|moment| (moment, "close"));
+    sent.chain(output)
         .find(|(moment, name)| {
             !points
                 .iter()

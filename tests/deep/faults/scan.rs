@@ -124,7 +124,7 @@ const NO_STEPS: &[(&str, &str, &str)] = &[
     ),
     (
         "crates/store/src/postgres.rs",
-        "look_around",
+        "inspect",
         "once per connection, before there can be an action; its reading is on the way",
     ),
     (

@@ -31,7 +31,7 @@ pub struct Facts {
     /// How often the action came to pass.
     pub effect: i64,
     /// How often the log says so.
-    pub said_done: i64,
+    pub logged_done: i64,
     /// Intents without an outcome.
     pub open: Vec<i64>,
     /// The record's status.
@@ -148,7 +148,7 @@ impl Stage {
     /// A record that `action` can be done to.
     pub async fn record(&mut self, action: Action) -> Stuck {
         self.made += 1;
-        let key = format!("F{:04}-{}", self.made, action.word().replace('_', "-"));
+        let key = format!("F{:04}-{}", self.made, action.as_str().replace('_', "-"));
         for statement in RECORD {
             self.run(statement, &key).await;
         }
@@ -177,7 +177,7 @@ impl Stage {
                 };
                 self.charge(&stuck, fate).await;
             }
-            Truth::GivenBack => {
+            Truth::Refunded => {
                 self.charge(
                     &stuck,
                     ChargeScript {
@@ -213,7 +213,7 @@ impl Stage {
     /// Everything that has to be done before `action` can be.
     async fn prepare(&mut self, action: Action, stuck: &Stuck) {
         match action {
-            Action::LookUp | Action::Hold | Action::Note | Action::HandOver => {}
+            Action::LookUp | Action::Hold | Action::Note | Action::Escalate => {}
             Action::Adopt | Action::Fail | Action::Ask => self.look_up("kim", action, stuck).await,
             Action::Release => self.done("kim", Deed::Hold, stuck).await,
             Action::Refuse | Action::Withdraw | Action::Approve => {
@@ -223,7 +223,7 @@ impl Stage {
                     self.look_up("lee", action, stuck).await;
                 }
             }
-            Action::HandBack | Action::NotCharged | Action::Reverse | Action::TakeBack => {
+            Action::LetRetry | Action::NotCharged | Action::Reverse | Action::TakeBack => {
                 self.look_up("kim", action, stuck).await;
                 self.done("kim", Deed::Ask, stuck).await;
                 self.look_up("lee", action, stuck).await;
@@ -257,16 +257,16 @@ impl Stage {
         {
             (Truth::Absent, _) | (_, None) => ("not_found", json!([])),
             (truth, Some(charge)) => {
-                let given_back = truth == Truth::GivenBack;
+                let refunded = truth == Truth::Refunded;
                 let class = match truth {
                     Truth::Declined => "failed",
-                    Truth::GivenBack => "reversed",
+                    Truth::Refunded => "reversed",
                     Truth::Charged | Truth::Absent => "succeeded",
                 };
                 let observed = json!([{
                     "ref": charge.id, "reference": charge.reference, "provider_key": charge.idempotency_key, "order": charge.order_id,
                     "class": class, "raw": class, "amount": charge.amount, "captured": charge.captured,
-                    "refunded": if given_back { charge.captured } else { 0 }, "currency": charge.currency, "live": false,
+                    "refunded": if refunded { charge.captured } else { 0 }, "currency": charge.currency, "live": false,
                 }]);
                 ("found", observed)
             }
@@ -286,7 +286,7 @@ impl Stage {
 
     /// A charge as the pod asked for it.
     pub async fn charge(&self, stuck: &Stuck, fate: ChargeScript) {
-        self.desk().destine(&stuck.order, fate);
+        self.desk().script_charge(&stuck.order, fate);
         let key = &stuck.id.key;
         let body: Value = json!({"order_id": stuck.order, "reference": format!("pay_{key}"), "amount": stuck.amount, "currency": "EUR"});
         let asked = self
@@ -331,16 +331,16 @@ impl Stage {
         } else {
             "done"
         };
-        let (effect, said_done, open, record, payment) = sqlx::query_as(AssertSqlSafe(query))
+        let (effect, logged_done, open, record, payment) = sqlx::query_as(AssertSqlSafe(query))
             .bind(key)
-            .bind(action.word())
+            .bind(action.as_str())
             .bind(done)
             .fetch_one(&mut self.admin)
             .await
             .expect("what is true");
         Facts {
             effect,
-            said_done,
+            logged_done,
             open,
             record,
             payment,

@@ -34,12 +34,12 @@ enum Job {
 fn line(until: &'static str) -> (String, mpsc::Receiver<()>) {
     let listener = TcpListener::bind(("127.0.0.1", 0)).expect("a port");
     let address = listener.local_addr().expect("an address").to_string();
-    let (tell, told) = mpsc::channel();
+    let (tell, reported) = mpsc::channel();
     thread::spawn(move || {
         let (mut answers, _) = listener.accept().expect("the console calls");
-        let heard = BufReader::new(answers.try_clone().expect("a socket"));
-        for said in heard.lines().map_while(Result::ok) {
-            if said == format!("at {until}") {
+        let received = BufReader::new(answers.try_clone().expect("a socket"));
+        for output in received.lines().map_while(Result::ok) {
+            if output == format!("at {until}") {
                 tell.send(()).ok();
                 // It waits until it is ended.
                 continue;
@@ -49,7 +49,7 @@ fn line(until: &'static str) -> (String, mpsc::Receiver<()>) {
             }
         }
     });
-    (address, told)
+    (address, reported)
 }
 
 /// The real binary on the command line, on the scene's database.
@@ -61,13 +61,13 @@ fn audit(seat: &Seat, words: &[&str]) -> String {
         .current_dir(seat.folder())
         .env("UNSTUCK_DATABASE_URL", seat.address());
     let ran = ran.output().expect("the binary");
-    let said = String::from_utf8_lossy(&ran.stdout).into_owned();
+    let output = String::from_utf8_lossy(&ran.stdout).into_owned();
     assert!(
         ran.status.success(),
-        "{said}{}",
+        "{output}{}",
         String::from_utf8_lossy(&ran.stderr)
     );
-    said
+    output
 }
 
 async fn ended_at(moment: &'static str, job: Job) {
@@ -110,10 +110,10 @@ async fn ended_at(moment: &'static str, job: Job) {
             audit(&seat, &["verify"]).contains(&format!("open: {open} ")),
             "{open}"
         );
-        let said = audit(&seat, &["read-back", &open]);
+        let output = audit(&seat, &["read-back", &open]);
         assert!(
-            said.contains(&open) && said.contains(": not done (checked afterwards"),
-            "{said}"
+            output.contains(&open) && output.contains(": not done (checked afterwards"),
+            "{output}"
         );
     }
     assert!(!audit(&seat, &["verify"]).contains("open: "));

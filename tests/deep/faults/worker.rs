@@ -10,7 +10,7 @@ use demo::service::PROVIDER;
 use guard::action::Request;
 use guard::approval;
 use guard::log::Outcome;
-use guard::plan::{Refused, Words};
+use guard::plan::{OperatorInput, Refused};
 use guard::saved_plan::{SavedPlan, StepResult};
 use payments::calibration::{Calibration, CalibrationReport};
 use payments::ids::{LogId, ProviderName, RecordId};
@@ -49,7 +49,8 @@ pub enum Deed {
     Hold,
     Release,
     Note,
-    HandOver,
+    #[serde(rename = "HandOver")]
+    Escalate,
     Ask,
     Approve,
     Refuse,
@@ -140,8 +141,8 @@ async fn serve(seat: Seat) {
             Order::One(deed, id) => carry_out(&mut console, deed, id).await,
             Order::Apply(plan) => apply(&mut console, *plan).await,
         };
-        let said = serde_json::to_string(&ended).expect("words");
-        desk.write_all(format!("{said}\n").as_bytes())
+        let output = serde_json::to_string(&ended).expect("words");
+        desk.write_all(format!("{output}\n").as_bytes())
             .await
             .expect("the desk hears");
         line.clear();
@@ -149,13 +150,13 @@ async fn serve(seat: Seat) {
 }
 
 async fn apply(console: &mut Console, plan: SavedPlan) -> Ended {
-    let words = Words {
+    let input = OperatorInput {
         reason: "the workers died after the charge".to_owned(),
         ticket: "INC-2291".to_owned(),
         phrase: plan.phrase(&console.context).shown().to_owned(),
-        ..Words::default()
+        ..OperatorInput::default()
     };
-    let confirmed = plan.confirm_by_phrase(words, &console.context, engine::clock::now());
+    let confirmed = plan.confirm_by_phrase(input, &console.context, engine::clock::now());
     let task = GroupTask::Apply(Box::new(confirmed.expect("a valid plan")));
     let mut results = Vec::new();
     for msg in console.run_group(task).await {
@@ -200,7 +201,7 @@ pub async fn act(console: &mut Console, deed: Deed, stuck: &Stuck) -> Result<Out
         Deed::Hold => Request::Hold,
         Deed::Release => Request::Release,
         Deed::Note => Request::Note,
-        Deed::HandOver => Request::HandOver,
+        Deed::Escalate => Request::Escalate,
         Deed::Ask
         | Deed::Approve
         | Deed::Refuse
@@ -222,14 +223,14 @@ async fn consent(console: &mut Console, deed: Deed, stuck: &Stuck) -> Result<Out
         Deed::Ask => console.ask(stuck).await?,
         Deed::TakeBack => {
             let resume = facts.resumes.first().ok_or_else(none)?;
-            approval::withdraw_hand_back(resume, reason, &console.context)?
+            approval::withdraw_retry_request(resume, reason, &console.context)?
         }
         Deed::LookUp
         | Deed::Resume
         | Deed::Hold
         | Deed::Release
         | Deed::Note
-        | Deed::HandOver
+        | Deed::Escalate
         | Deed::ReadBack(_)
         | Deed::Approve
         | Deed::Refuse
@@ -239,12 +240,12 @@ async fn consent(console: &mut Console, deed: Deed, stuck: &Stuck) -> Result<Out
                 let phrase = approval::approvable(request, &facts, &console.context)?
                     .shown()
                     .to_owned();
-                let words = Words {
+                let input = OperatorInput {
                     reason: reason.to_owned(),
                     phrase,
-                    ..Words::default()
+                    ..OperatorInput::default()
                 };
-                approval::approve(request, &facts, &words, &console.context)?
+                approval::approve(request, &facts, &input, &console.context)?
             } else if deed == Deed::Refuse {
                 approval::refuse(request, reason, &console.context, facts.at)?
             } else {

@@ -138,13 +138,13 @@ impl<'w> Seat<'w> {
 
     /// A record's timeline as the console's own login reads it.
     async fn timeline(&self, id: &RecordId) -> Vec<String> {
-        let dossier = self
+        let record_facts = self
             .store
             .record_facts(id)
             .await
             .unwrap()
             .expect("it is there");
-        let entries = dossier
+        let entries = record_facts
             .timeline
             .value()
             .cloned()
@@ -288,7 +288,7 @@ pub async fn key_per_attempt_is_an_order_with_several_keys(world: &World) {
     assert!(seat.not_yet().await.contains(&"OneChargeEach".to_owned()));
 }
 
-pub async fn timeout_as_failed_is_a_failure_that_nobody_told(world: &World) {
+pub async fn timeout_as_failed_is_a_failure_that_nobody_reported(world: &World) {
     let seat = Box::pin(Seat::at(world)).await;
     let (snapshot, alarms) = seat
         .named(&[
@@ -304,7 +304,7 @@ pub async fn timeout_as_failed_is_a_failure_that_nobody_told(world: &World) {
         alarms[0].contains("were marked failed"),
         "the worst comes first: {alarms:?}"
     );
-    assert_eq!(seat.not_yet().await, ["OneChargeEach", "BooksAgree"]);
+    assert_eq!(seat.not_yet().await, ["OneChargeEach", "DatabaseAgrees"]);
 }
 
 pub async fn refunds_do_not_correct_a_failed_payment(world: &World) {
@@ -312,7 +312,7 @@ pub async fn refunds_do_not_correct_a_failed_payment(world: &World) {
     seat.refund_the_doubles().await;
     assert_eq!(
         seat.not_yet().await,
-        ["BooksAgree"],
+        ["DatabaseAgrees"],
         "the one that was charged and told that it failed"
     );
 }
@@ -392,7 +392,7 @@ pub async fn a_lost_webhook_is_unknown_payments_and_no_event(world: &World) {
         0,
         "none came"
     );
-    assert!(seat.not_yet().await.contains(&"BooksAgree".to_owned()));
+    assert!(seat.not_yet().await.contains(&"DatabaseAgrees".to_owned()));
 }
 
 pub async fn orphan_charges_are_named_by_ref_and_amount(world: &World) {
@@ -440,7 +440,7 @@ pub async fn a_carrier_that_is_down_is_a_saga_past_its_pivot(world: &World) {
     let id = seat
         .record_of(breach.order.as_ref().unwrap().as_str())
         .await;
-    let told = seat.timeline(&id).await;
+    let reported = seat.timeline(&id).await;
     let steps = [
         "checkout step 1 reserve done",
         "checkout step 2 capture done",
@@ -448,23 +448,25 @@ pub async fn a_carrier_that_is_down_is_a_saga_past_its_pivot(world: &World) {
     ];
     for step in steps {
         assert!(
-            told.iter().any(|line| line.starts_with(step)),
-            "{step}: {told:#?}"
+            reported.iter().any(|line| line.starts_with(step)),
+            "{step}: {reported:#?}"
         );
     }
     assert!(
-        told.iter().any(|line| line.contains("pivot step")),
-        "{told:#?}"
+        reported.iter().any(|line| line.contains("pivot step")),
+        "{reported:#?}"
     );
     assert!(
-        told.iter()
+        reported
+            .iter()
             .any(|line| line.starts_with("event payment.succeeded written")),
-        "{told:#?}"
+        "{reported:#?}"
     );
     assert!(
-        told.iter()
+        reported
+            .iter()
             .any(|line| line.starts_with("sent PUT /checkouts without a key")),
-        "{told:#?}"
+        "{reported:#?}"
     );
     seat.world
         .carrier()

@@ -32,13 +32,13 @@ pub async fn check_show_and_doctor_tell_of_an_incident(world: &World) {
 
     let check = place.run(&["check"]);
     assert_eq!(
-        (check.code, check.said.lines().count()),
+        (check.code, check.output.lines().count()),
         (2, 1),
         "{check:?}"
     );
-    assert!(check.said.starts_with("CRITICAL: "), "{check:?}");
+    assert!(check.output.starts_with("CRITICAL: "), "{check:?}");
     let json: serde_json::Value =
-        serde_json::from_str(&place.run(&["check", "--json", "--audit"]).said).unwrap();
+        serde_json::from_str(&place.run(&["check", "--json", "--audit"]).output).unwrap();
     assert_eq!(
         (&json["level"], &json["environment"]),
         (&"critical".into(), &"demo".into()),
@@ -58,20 +58,20 @@ pub async fn check_show_and_doctor_tell_of_an_incident(world: &World) {
 
     let show = place.run(&["show", &record.scope, &record.key]);
     assert_eq!(show.code, 0, "{show:?}");
-    assert!(show.said.contains(&record.order), "{}", show.said);
+    assert!(show.output.contains(&record.order), "{}", show.output);
     assert!(
-        show.said
+        show.output
             .lines()
             .last()
             .unwrap()
             .starts_with("Next step: look up first"),
         "{}",
-        show.said
+        show.output
     );
     let json: serde_json::Value = serde_json::from_str(
         &place
             .run(&["show", &record.scope, &record.key, "--json"])
-            .said,
+            .output,
     )
     .unwrap();
     assert_eq!(json["record"]["id"]["key"], record.key.as_str());
@@ -92,7 +92,7 @@ pub async fn check_show_and_doctor_tell_of_an_incident(world: &World) {
         "ok  indexes:",
         "!!  providers: none is configured",
     ] {
-        assert!(doctor.said.contains(line), "{line} in\n{}", doctor.said);
+        assert!(doctor.output.contains(line), "{line} in\n{}", doctor.output);
     }
     assert_eq!(doctor.code, 1);
 }

@@ -16,7 +16,7 @@ use crate::support::team::{Team, ask, money, setting, world};
 const LIMIT: Duration = Duration::from_mins(2);
 
 /// What the first screen says about an incident.
-struct Told {
+struct Expectation {
     incident: &'static str,
     /// Which records of the story the sentence counts.
     counts: fn(&StuckRecord) -> bool,
@@ -36,21 +36,21 @@ const ALL: fn(&StuckRecord) -> bool = |_| true;
 const TWICE: fn(&StuckRecord) -> bool = |record| record.truth == Truth::ChargedTwice;
 
 #[rustfmt::skip]
-const TOLD: [Told; 14] = [
-    Told { incident: "oom-kill", counts: ALL, what: "payments stuck", why: "pod-b was killed: out of memory", advice: FINISH },
-    Told { incident: "slow-provider", counts: ALL, what: "payments", why: "labpay responded late or not at all", advice: LOOK_UP },
-    Told { incident: "cron-deletes-keys", counts: ALL, what: "payments have lost their records", why: "cron: remove keys", advice: SEE_RULE },
-    Told { incident: "key-per-attempt", counts: ALL, what: "payments", why: "orders were sent with several keys", advice: LOOK_UP },
-    Told { incident: "payload-reuse", counts: |_| false, what: "requests refused", why: "one key of partner-fit", advice: SEE_CONFLICTS },
-    Told { incident: "timeout-as-failed", counts: ALL, what: "payments were marked failed", why: "a timeout is stored", advice: SEE_RULE },
-    Told { incident: "lost-webhook", counts: ALL, what: "payments", why: "refuses /webhooks", advice: LOOK_UP },
-    Told { incident: "short-lease", counts: ALL, what: "payments stuck", why: "the lease is shorter", advice: LOOK_UP },
-    Told { incident: "orphan-charges", counts: ALL, what: "charges", why: "no payment in our database", advice: SEE_RULE },
-    Told { incident: "key-expired", counts: TWICE, what: "orders were paid more than once", why: "lost their records", advice: SEE_RULE },
-    Told { incident: "global-key", counts: ALL, what: "requests got", why: "another client's response", advice: SEE_RULE },
-    Told { incident: "tight-fingerprint", counts: TWICE, what: "orders were paid more than once", why: "refused although", advice: SEE_RULE },
-    Told { incident: "shipment-down", counts: ALL, what: "paid orders have stalled", why: "waiting at ship", advice: SEE_RULE },
-    Told { incident: "flash-sale", counts: ALL, what: "payments stuck", why: "pod-b was killed", advice: FINISH },
+const EXPECTATIONS: [Expectation; 14] = [
+    Expectation { incident: "oom-kill", counts: ALL, what: "payments stuck", why: "pod-b was killed: out of memory", advice: FINISH },
+    Expectation { incident: "slow-provider", counts: ALL, what: "payments", why: "labpay responded late or not at all", advice: LOOK_UP },
+    Expectation { incident: "cron-deletes-keys", counts: ALL, what: "payments have lost their records", why: "cron: remove keys", advice: SEE_RULE },
+    Expectation { incident: "key-per-attempt", counts: ALL, what: "payments", why: "orders were sent with several keys", advice: LOOK_UP },
+    Expectation { incident: "payload-reuse", counts: |_| false, what: "requests refused", why: "one key of partner-fit", advice: SEE_CONFLICTS },
+    Expectation { incident: "timeout-as-failed", counts: ALL, what: "payments were marked failed", why: "a timeout is stored", advice: SEE_RULE },
+    Expectation { incident: "lost-webhook", counts: ALL, what: "payments", why: "refuses /webhooks", advice: LOOK_UP },
+    Expectation { incident: "short-lease", counts: ALL, what: "payments stuck", why: "the lease is shorter", advice: LOOK_UP },
+    Expectation { incident: "orphan-charges", counts: ALL, what: "charges", why: "no payment in our database", advice: SEE_RULE },
+    Expectation { incident: "key-expired", counts: TWICE, what: "orders were paid more than once", why: "lost their records", advice: SEE_RULE },
+    Expectation { incident: "global-key", counts: ALL, what: "requests got", why: "another client's response", advice: SEE_RULE },
+    Expectation { incident: "tight-fingerprint", counts: TWICE, what: "orders were paid more than once", why: "refused although", advice: SEE_RULE },
+    Expectation { incident: "shipment-down", counts: ALL, what: "paid orders have stalled", why: "waiting at ship", advice: SEE_RULE },
+    Expectation { incident: "flash-sale", counts: ALL, what: "payments stuck", why: "pod-b was killed", advice: FINISH },
 ];
 
 fn flat(text: &str) -> String {
@@ -107,15 +107,15 @@ pub async fn deploy_innocently(world: &World) {
 pub async fn shows_number_money_since_cause_and_key(world: &StagedIncident) {
     let (began, ended) = (world.began, world.ended);
     let (name, seed) = (world.options().incident.unwrap().name, world.options().seed);
-    let told = TOLD
+    let reported = EXPECTATIONS
         .iter()
-        .find(|told| told.incident == name)
+        .find(|reported| reported.incident == name)
         .expect("every incident but the calm day has its row");
     let story = world.story().await.unwrap();
     let counted: Vec<_> = story
         .records
         .iter()
-        .filter(|record| (told.counts)(record))
+        .filter(|record| (reported.counts)(record))
         .collect();
     let count = match counted.len() {
         0 => ask(
@@ -129,14 +129,14 @@ pub async fn shows_number_money_since_cause_and_key(world: &StagedIncident) {
     let guilty = "SELECT what FROM service_events WHERE kind IN ('deploy', 'config') AND who <> 'innocent' ORDER BY id";
     let mut words = ask(world, &format!("{guilty} LIMIT 1")).await;
     words.extend([
-        format!("{count} {}", told.what),
+        format!("{count} {}", reported.what),
         money(counted),
-        told.why.to_owned(),
+        reported.why.to_owned(),
     ]);
-    words.extend(told.advice.iter().copied().map(str::to_owned));
+    words.extend(reported.advice.iter().copied().map(str::to_owned));
     let team = Team::for_world(world).await;
     let screen = shown(&mut team.console(&[]).start(), &words);
-    println!("{}, seed {seed}:\n{screen}", told.incident);
+    println!("{}, seed {seed}:\n{screen}", reported.incident);
 
     let since = Regex::new(r"since (\d\d):(\d\d)(?::(\d\d))?Z")
         .unwrap()
@@ -188,11 +188,14 @@ pub async fn a_calm_day_shows_no_alarm(world: &World) {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn two_incidents_at_once_are_both_named() {
     let seed = setting("UNSTUCK_SEED", 11);
-    for (first, second) in [(&TOLD[0], &TOLD[1]), (&TOLD[10], &TOLD[4])] {
+    for (first, second) in [
+        (&EXPECTATIONS[0], &EXPECTATIONS[1]),
+        (&EXPECTATIONS[10], &EXPECTATIONS[4]),
+    ] {
         let world = world(first.incident, seed).await;
         let mut records = world.story().await.unwrap().records;
         let more = world
-            .tell_also(incident::find(second.incident).unwrap(), seed + 1)
+            .stage_another_incident(incident::find(second.incident).unwrap(), seed + 1)
             .await
             .unwrap();
         records.extend(more.records.into_iter().filter(second.counts));

@@ -6,7 +6,7 @@ use guard::log::Outcome;
 use payments::ids::RecordId;
 
 use crate::support::PATIENCE;
-use crate::support::handing::Two;
+use crate::support::retry_approval::Two;
 use crate::support::scene::Stuck;
 
 pub async fn every_record_of_oom_kill_can_be_finished_by_two_people(world: &World) {
@@ -32,7 +32,7 @@ pub async fn every_record_of_oom_kill_can_be_finished_by_two_people(world: &Worl
                 usize::from(record.truth == Truth::Charged)
             }
             Truth::Absent => {
-                two.hand_back(&stuck).await;
+                two.retry_request(&stuck).await;
                 1
             }
             Truth::Open | Truth::ChargedTwice => panic!("nothing is open or doubled in this story"),

@@ -7,7 +7,7 @@ use std::time::Duration;
 use demo::incident::{StuckRecord, Truth};
 use demo::provider::ChargeStatus;
 use demo::world::World;
-use mapping::question::Question;
+use mapping::named_query::NamedQuery;
 use serde_json::Value;
 use sqlx::ConnectOptions as _;
 use store::options::StoreOptions;
@@ -55,13 +55,13 @@ impl<'w> Desk<'w> {
             .env("UNSTUCK_DATABASE_URL", self.world.console_url())
             .env("USER", "dana");
         let ran = command.output().await.unwrap();
-        let said = String::from_utf8_lossy(&ran.stdout).into_owned();
+        let output = String::from_utf8_lossy(&ran.stdout).into_owned();
         let complained = String::from_utf8_lossy(&ran.stderr).into_owned();
         let code = ran.status.code().unwrap();
         (
             code,
-            serde_json::from_str(&said)
-                .unwrap_or_else(|_| Value::String(format!("{said}{complained}"))),
+            serde_json::from_str(&output)
+                .unwrap_or_else(|_| Value::String(format!("{output}{complained}"))),
         )
     }
 
@@ -83,7 +83,7 @@ impl<'w> Desk<'w> {
     ) {
         assert!(!self.records.is_empty());
         for record in &self.records {
-            let (_, said) = self
+            let (_, output) = self
                 .asked(&[
                     &record.order,
                     "--scope",
@@ -93,21 +93,24 @@ impl<'w> Desk<'w> {
                 ])
                 .await;
             let counted = self.counted(&record.order);
-            let told: Vec<&str> = said["charges"]
+            let reported: Vec<&str> = output["charges"]
                 .as_array()
                 .into_iter()
                 .flatten()
                 .filter_map(Value::as_str)
                 .collect();
-            assert_eq!(told, counted, "{record:?}: {said:#}");
+            assert_eq!(reported, counted, "{record:?}: {output:#}");
             let (verdict, cause) = wanted(record, counted.len());
             assert_eq!(
-                (said["verdict"].as_str(), said["cause"].as_str()),
+                (output["verdict"].as_str(), output["cause"].as_str()),
                 (Some(verdict), cause),
-                "{record:?}: {said:#}"
+                "{record:?}: {output:#}"
             );
             if verdict == "charged_twice" {
-                assert!(counted.len() > 1 && said["story"].is_string(), "{said:#}");
+                assert!(
+                    counted.len() > 1 && output["story"].is_string(),
+                    "{output:#}"
+                );
             }
         }
     }
@@ -125,7 +128,7 @@ impl<'w> Desk<'w> {
             .iter()
             .find(|record| record.order == first)
             .unwrap();
-        let (code, said) = self
+        let (code, output) = self
             .asked(&[
                 first,
                 "--scope",
@@ -135,8 +138,12 @@ impl<'w> Desk<'w> {
                 "--json",
             ])
             .await;
-        assert_eq!((code, said["cause"].as_str()), (0, Some(cause)), "{said:#}");
-        let found = said["others"].as_array().unwrap();
+        assert_eq!(
+            (code, output["cause"].as_str()),
+            (0, Some(cause)),
+            "{output:#}"
+        );
+        let found = output["others"].as_array().unwrap();
         let mut orders: Vec<String> = found
             .iter()
             .filter_map(|other| other["order"].as_str().map(ToOwned::to_owned))
@@ -144,12 +151,12 @@ impl<'w> Desk<'w> {
         orders.sort();
         orders.dedup();
         wanted.retain(|order| !orders.iter().any(|known| known == order));
-        assert!(wanted.is_empty(), "{wanted:?} are missing: {said:#}");
+        assert!(wanted.is_empty(), "{wanted:?} are missing: {output:#}");
         assert!(
-            said["at_risk"]
+            output["at_risk"]
                 .as_object()
                 .is_some_and(|sums| !sums.is_empty()),
-            "{said:#}"
+            "{output:#}"
         );
         orders
     }
@@ -215,14 +222,14 @@ pub async fn an_answer_that_reached_another_tenant(world: &World) {
     let desk = Box::pin(Desk::at(world)).await;
     assert!(!desk.records.is_empty());
     for record in &desk.records {
-        let (code, said) = desk.asked(&[&record.order, "--lookup", "--json"]).await;
+        let (code, output) = desk.asked(&[&record.order, "--lookup", "--json"]).await;
         assert_eq!(
-            (code, said["cause"].as_str()),
+            (code, output["cause"].as_str()),
             (1, Some("global_key")),
-            "{record:?}: {said:#}"
+            "{record:?}: {output:#}"
         );
         assert_eq!(
-            (said["verdict"].as_str(), said["next"].as_str()),
+            (output["verdict"].as_str(), output["next"].as_str()),
             (Some("charged_once"), Some("hand_over"))
         );
     }
@@ -232,15 +239,15 @@ pub async fn a_slow_provider_charges_nobody_twice(world: &World) {
     let desk = Box::pin(Desk::at(world)).await;
     assert!(!desk.records.is_empty());
     for record in &desk.records {
-        let (code, said) = desk.asked(&[&record.order, "--lookup", "--json"]).await;
-        assert_ne!(said["verdict"], "charged_twice", "{said:#}");
-        let told: Vec<&str> = said["charges"]
+        let (code, output) = desk.asked(&[&record.order, "--lookup", "--json"]).await;
+        assert_ne!(output["verdict"], "charged_twice", "{output:#}");
+        let reported: Vec<&str> = output["charges"]
             .as_array()
             .unwrap()
             .iter()
             .filter_map(Value::as_str)
             .collect();
-        assert_eq!(told, desk.counted(&record.order), "{code} {said:#}");
+        assert_eq!(reported, desk.counted(&record.order), "{code} {output:#}");
     }
 }
 
@@ -260,7 +267,7 @@ pub async fn an_ordinary_day_charges_nobody_twice(world: &World) {
         orders = sqlx::query_as(some).fetch_all(&mut admin).await.unwrap();
     }
     for (order, scope) in &orders {
-        let (_, said) = desk
+        let (_, output) = desk
             .asked(&[order, "--scope", scope, "--lookup", "--json"])
             .await;
         let wanted = match desk.counted(order).len() {
@@ -268,14 +275,14 @@ pub async fn an_ordinary_day_charges_nobody_twice(world: &World) {
             1 => "charged_once",
             more => panic!("{order}: the provider counts {more}"),
         };
-        assert_eq!(said["verdict"], wanted, "{order}: {said:#}");
+        assert_eq!(output["verdict"], wanted, "{order}: {output:#}");
     }
     let mut options = StoreOptions::new(desk.world.console_options());
     options.policy = lab_policy();
     let store = PgStore::new(options);
     let since = store.poll().await.unwrap().db_now - Duration::from_hours(1);
-    for question in Question::all() {
-        if let Question::Others(cause) = question {
+    for query in NamedQuery::all() {
+        if let NamedQuery::Others(cause) = query {
             assert_eq!(
                 store.others(cause, since).await.unwrap(),
                 Vec::new(),

@@ -20,7 +20,10 @@ async fn twenty_at_once_make_one_charge() {
     .await;
     let all =
         futures_util::future::join_all((0..20).map(|_| shop.pay(0, "K-20", "ord_20", 100))).await;
-    let mut codes: Vec<u16> = all.into_iter().map(|told| told.unwrap().code).collect();
+    let mut codes: Vec<u16> = all
+        .into_iter()
+        .map(|reported| reported.unwrap().code)
+        .collect();
     codes.sort_unstable();
     assert_eq!(codes.first(), Some(&201));
     assert!(
@@ -59,7 +62,7 @@ async fn a_done_record_is_replayed_and_a_changed_request_is_refused() {
 async fn a_definite_no_is_stored_and_replayed() {
     let shop = Shop::open("declined", by_hand()).await;
     shop.desk()
-        .destine("ord_2", ChargeScript::declined("card_declined"));
+        .script_charge("ord_2", ChargeScript::declined("card_declined"));
     let first = shop.pay(0, "K-2", "ord_2", 100).await.unwrap();
     let again = shop.pay(0, "K-2", "ord_2", 100).await.unwrap();
     assert_eq!((first.code, again.code, again.replayed), (402, 402, true));
@@ -71,7 +74,7 @@ async fn a_definite_no_is_stored_and_replayed() {
 #[tokio::test]
 async fn a_slow_provider_is_unknown_first_and_recovered_later() {
     let shop = Shop::open("slow", by_hand()).await;
-    shop.desk().destine(
+    shop.desk().script_charge(
         "ord_3",
         ChargeScript {
             latency: Some(Duration::from_millis(900)),
@@ -106,7 +109,7 @@ async fn a_slow_provider_is_unknown_first_and_recovered_later() {
 #[tokio::test]
 async fn while_nothing_is_certain_nothing_is_concluded() {
     let shop = Shop::open("uncertain", by_hand()).await;
-    shop.desk().set_mood(ResponseMode {
+    shop.desk().set_response_mode(ResponseMode {
         charging: Reach::Unavailable,
         reading: Reach::Unavailable,
         ..ResponseMode::default()
@@ -117,7 +120,7 @@ async fn while_nothing_is_certain_nothing_is_concluded() {
         shop.record("K-4").await,
         state("processing", "provider_called", 2, "unknown")
     );
-    shop.desk().set_mood(ResponseMode::default());
+    shop.desk().set_response_mode(ResponseMode::default());
     assert_eq!(shop.pay_when_free(1, "K-4", "ord_4", 100).await.code, 201);
     assert_eq!(shop.desk().charges("ord_4").len(), 1);
 }
@@ -131,7 +134,7 @@ async fn two_pods_five_milliseconds_apart_make_one_charge() {
         ..by_hand()
     };
     let shop = Shop::open("two pods", patient).await;
-    shop.desk().destine(
+    shop.desk().script_charge(
         "ord_5",
         ChargeScript {
             latency: Some(Duration::from_secs(1)),
@@ -152,7 +155,7 @@ async fn two_pods_five_milliseconds_apart_make_one_charge() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_pod_killed_after_the_charge_is_recovered_by_the_other() {
     let mut shop = Shop::open("killed", by_hand()).await;
-    shop.desk().destine(
+    shop.desk().script_charge(
         "ord_6",
         ChargeScript {
             answer: Answer::Lost,
@@ -180,11 +183,11 @@ async fn a_pod_killed_after_the_charge_is_recovered_by_the_other() {
         "a killed pod answers nothing"
     );
     assert_eq!(shop.pay(0, "K-6", "ord_6", 100).await.unwrap().code, 409);
-    let told = shop.pay_when_free(0, "K-6", "ord_6", 100).await;
-    assert_eq!(told.code, 201);
+    let reported = shop.pay_when_free(0, "K-6", "ord_6", 100).await;
+    assert_eq!(reported.code, 201);
     let charges = shop.desk().charges("ord_6");
     assert_eq!(charges.len(), 1);
-    assert_eq!(told.body["charge_id"], json!(charges[0].id));
+    assert_eq!(reported.body["charge_id"], json!(charges[0].id));
     shop.service.revive_pod(1).await.unwrap();
     let replayed = shop.pay(1, "K-6", "ord_6", 100).await.unwrap();
     assert_eq!((replayed.code, replayed.replayed), (201, true));
@@ -200,7 +203,7 @@ async fn the_recoverer_finishes_what_clients_gave_up_on() {
         },
     )
     .await;
-    shop.desk().destine(
+    shop.desk().script_charge(
         "ord_7",
         ChargeScript {
             latency: Some(Duration::from_millis(900)),
@@ -224,7 +227,7 @@ async fn the_recoverer_finishes_what_clients_gave_up_on() {
 async fn what_is_written_satisfies_the_invariants() {
     let shop = Shop::open("rows", by_hand()).await;
     shop.desk()
-        .destine("ord_b", ChargeScript::declined("insufficient_funds"));
+        .script_charge("ord_b", ChargeScript::declined("insufficient_funds"));
     for (key, order) in [("K-a", "ord_a"), ("K-b", "ord_b"), ("K-c", "ord_a")] {
         shop.pay(0, key, order, 100).await.unwrap();
     }

@@ -6,9 +6,9 @@ use demo::service::Job;
 use demo::service::StallPoint;
 use serde_json::{Value, json};
 
-use super::town::{Told, Town};
+use super::town::{ClientResponse, Town};
 
-async fn begin(town: &Town, order: &str, quantity: i32) -> Told {
+async fn begin(town: &Town, order: &str, quantity: i32) -> ClientResponse {
     let body = json!({"order_id": order, "sku": "tea", "quantity": quantity, "amount": 500, "currency": "EUR", "customer_id": null});
     town.send(Method::PUT, &format!("/checkouts/co_{order}"), None, &body)
         .await
@@ -84,7 +84,7 @@ async fn a_checkout_reserves_captures_and_ships_once() {
 async fn a_declined_capture_puts_the_goods_back_once() {
     let town = Town::open("checkout declined").await;
     town.desk()
-        .destine("ord_1", ChargeScript::declined("card_declined"));
+        .script_charge("ord_1", ChargeScript::declined("card_declined"));
     begin(&town, "ord_1", 2).await;
     town.run(Job::Checkout).await;
     assert_eq!(
@@ -118,7 +118,7 @@ async fn without_goods_nobody_is_charged() {
 #[tokio::test]
 async fn an_unknown_capture_undoes_nothing() {
     let town = Town::open("checkout unknown").await;
-    town.desk().destine(
+    town.desk().script_charge(
         "ord_1",
         ChargeScript {
             answer: Answer::Lost,
@@ -210,7 +210,7 @@ async fn an_orchestrator_that_dies_after_any_step_makes_no_step_twice() {
     assert_eq!(stock(&town).await, 0);
     assert_eq!(town.count("SELECT count(*) FROM shipments").await, 3);
     town.desk()
-        .destine("ord_4", ChargeScript::declined("card_declined"));
+        .script_charge("ord_4", ChargeScript::declined("card_declined"));
     sqlx::query("UPDATE stock SET free = 1")
         .execute(&town.pool)
         .await

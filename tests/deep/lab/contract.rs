@@ -10,7 +10,7 @@ use sqlx::postgres::PgPoolOptions;
 
 use super::port::{Seen, Yours, serve};
 use crate::support::decisions::STEPS;
-use crate::support::handing::{Two, brisk_service, never_arrived};
+use crate::support::retry_approval::{Two, brisk_service, never_arrived};
 use crate::support::scene::{Scene, Stuck};
 
 /// A team's own code around the contract: its provider, its tables.
@@ -168,7 +168,9 @@ async fn opened(names: &[&str]) -> (Scene, Two, Ours, Vec<Stuck>) {
     });
     let records = scene.stuck_as(cast).await;
     for record in &records {
-        scene.desk().destine(&record.order, ChargeScript::default());
+        scene
+            .desk()
+            .script_charge(&record.order, ChargeScript::default());
     }
     (scene, two, ours, records)
 }
@@ -184,17 +186,17 @@ async fn events(scene: &Scene, id: i64) -> String {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_recoverer_of_the_page_ends_hand_backs_with_one_charge_or_none() {
+async fn the_recoverer_of_the_page_ends_retry_requests_with_one_charge_or_none() {
     let (scene, mut two, mut ours, records) =
         opened(&["absent", "shows", "no", "sleepy", "client"]).await;
     let mut ids = Vec::new();
     for record in &records[..3] {
-        ids.push(two.hand_back(record).await);
+        ids.push(two.retry_request(record).await);
     }
     scene.charge_directly(&records[1]).await;
     scene
         .desk()
-        .destine(&records[2].order, ChargeScript::declined("card_declined"));
+        .script_charge(&records[2].order, ChargeScript::declined("card_declined"));
     serve(&ours.db, "port-1", 3.0, &ours).await.unwrap();
     for (record, status) in records.iter().zip(["succeeded", "succeeded", "failed"]) {
         let charges = scene.desk().charges(&record.order);
@@ -214,7 +216,7 @@ async fn the_recoverer_of_the_page_ends_hand_backs_with_one_charge_or_none() {
     scene
         .run("SELECT unstuck.set_limit('resume_life_s', 1)")
         .await;
-    let late = two.hand_back(&records[3]).await;
+    let late = two.retry_request(&records[3]).await;
     ours.sleepy = Some(late);
     serve(&ours.db, "port-1", 3.0, &ours).await.unwrap();
     assert_eq!(
@@ -226,7 +228,7 @@ async fn the_recoverer_of_the_page_ends_hand_backs_with_one_charge_or_none() {
     scene
         .run("SELECT unstuck.set_limit('resume_life_s', 900)")
         .await;
-    let left = two.hand_back(&records[4]).await;
+    let left = two.retry_request(&records[4]).await;
     sqlx::query("SELECT unstuck.recoverer_take($1, 'port-0')")
         .bind(left)
         .execute(&ours.db)

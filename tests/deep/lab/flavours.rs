@@ -58,14 +58,14 @@ async fn without_keys_a_lost_answer_is_looked_up_and_never_sent_again() {
         without_keys(),
     )
     .await;
-    town.desk().destine(
+    town.desk().script_charge(
         "ord_1",
         ChargeScript {
             answer: Answer::Lost,
             ..ChargeScript::default()
         },
     );
-    town.desk().destine(
+    town.desk().script_charge(
         "ord_2",
         ChargeScript {
             answer: Answer::NeverArrived,
@@ -97,7 +97,7 @@ async fn without_keys_a_lost_answer_is_looked_up_and_never_sent_again() {
 async fn without_look_up_the_payment_waits_for_the_webhook() {
     let town = Town::open_with("no look-up", ProviderFeatures::without_lookup(), by_hand()).await;
     town.subscribe();
-    town.desk().destine(
+    town.desk().script_charge(
         "ord_1",
         ChargeScript {
             answer: Answer::Lost,

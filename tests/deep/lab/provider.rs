@@ -66,7 +66,7 @@ async fn one_key_is_one_charge() {
 #[tokio::test]
 async fn a_key_in_flight_is_a_conflict() {
     let provider = started().await;
-    provider.desk().destine(
+    provider.desk().script_charge(
         "ord_2",
         ChargeScript {
             answer: Answer::Lost,
@@ -81,7 +81,7 @@ async fn a_key_in_flight_is_a_conflict() {
     };
     assert!(made, "made, and its answer never sent");
     assert_eq!(charge(&provider, "k", "ord_2", 100).await.0, 200);
-    provider.desk().destine(
+    provider.desk().script_charge(
         "ord_3",
         ChargeScript {
             latency: Some(std::time::Duration::from_secs(3)),
@@ -156,7 +156,7 @@ async fn look_ups_page_to_their_end_and_absence_has_its_own_words() {
 #[tokio::test]
 async fn an_outage_is_no_answer_about_charges() {
     let provider = started().await;
-    provider.desk().set_mood(ResponseMode {
+    provider.desk().set_response_mode(ResponseMode {
         reading: Reach::Unavailable,
         ..ResponseMode::default()
     });

@@ -5,7 +5,7 @@ use demo::service::{Recovered, Recoverer, ServiceOptions, StallPoint};
 use payments::policy::ProviderTerms;
 
 use crate::support::PATIENCE;
-use crate::support::handing::{brisk, brisk_service, never_arrived};
+use crate::support::retry_approval::{brisk, brisk_service, never_arrived};
 use crate::support::scene::{Scene, Stuck};
 
 async fn one(scene: &Scene, fate: ChargeScript) -> Stuck {
@@ -19,7 +19,9 @@ async fn one(scene: &Scene, fate: ChargeScript) -> Stuck {
 async fn a_pod_that_slept_past_its_lease_sends_nothing() {
     let scene = Scene::open("asleep", brisk_service()).await;
     let stuck = one(&scene, never_arrived()).await;
-    scene.desk().destine(&stuck.order, ChargeScript::default());
+    scene
+        .desk()
+        .script_charge(&stuck.order, ChargeScript::default());
     scene
         .service
         .stalls()
@@ -52,7 +54,9 @@ async fn a_pod_that_slept_past_its_lease_sends_nothing() {
 async fn a_key_the_provider_may_have_forgotten_is_not_charged_with() {
     let scene = Scene::open("an old key", brisk_service()).await;
     let stuck = one(&scene, never_arrived()).await;
-    scene.desk().destine(&stuck.order, ChargeScript::default());
+    scene
+        .desk()
+        .script_charge(&stuck.order, ChargeScript::default());
     // The record was made again a moment ago; an old request still knows the key.
     scene
         .run("UPDATE api_requests SET at = at - interval '23 hours' - interval '1 minute'")
@@ -68,7 +72,7 @@ async fn a_key_the_provider_may_have_forgotten_is_not_charged_with() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_sweep_charges_only_what_is_proven_absent() {
+async fn the_recovery_pass_charges_only_what_is_proven_absent() {
     let scene = Scene::open(
         "the sweep",
         ServiceOptions {
@@ -78,7 +82,9 @@ async fn the_sweep_charges_only_what_is_proven_absent() {
     )
     .await;
     let stuck = one(&scene, never_arrived()).await;
-    scene.desk().destine(&stuck.order, ChargeScript::default());
+    scene
+        .desk()
+        .script_charge(&stuck.order, ChargeScript::default());
     let done = "SELECT count(*) FROM payments WHERE status = 'succeeded'";
     scene.until(done, 1).await;
     crate::deep::races::paid_once(&scene, &stuck).await;
@@ -106,7 +112,9 @@ async fn what_a_person_has_to_judge_is_left_as_it_was() {
         },
     )
     .await;
-    scene.desk().destine(&stuck.order, ChargeScript::default());
+    scene
+        .desk()
+        .script_charge(&stuck.order, ChargeScript::default());
     scene
         .charge_with("a-client-with-a-key-of-its-own", &stuck)
         .await;
@@ -141,7 +149,9 @@ async fn a_provider_that_promises_nothing_is_charged_once_by_a_key() {
     )
     .await;
     let stuck = one(&scene, never_arrived()).await;
-    scene.desk().destine(&stuck.order, ChargeScript::default());
+    scene
+        .desk()
+        .script_charge(&stuck.order, ChargeScript::default());
     assert_eq!(scene.pay(0, &stuck).await, Some(503));
     assert!(
         scene.desk().charges(&stuck.order).is_empty(),

@@ -58,10 +58,10 @@ impl Office {
             .env("USER", "dana");
         command.env("UNSTUCK_DATABASE_URL", self.world.console_url());
         let ran = command.output().await.unwrap();
-        let said = serde_json::from_slice(&ran.stdout).unwrap_or(Value::Null);
+        let output = serde_json::from_slice(&ran.stdout).unwrap_or(Value::Null);
         (
             ran.status.code().unwrap(),
-            said,
+            output,
             String::from_utf8_lossy(&ran.stderr).into_owned(),
         )
     }
@@ -108,12 +108,12 @@ async fn a_report_is_loaded_once_and_names_what_no_payment_of_ours_has() {
     let (text, ours, orphans) = office.report().await;
     assert!(orphans > 0);
     fs::write(office.folder.path().join("march.csv"), &text).unwrap();
-    let (code, said, why) = office.load("march.csv").await;
+    let (code, output, why) = office.load("march.csv").await;
     assert_eq!(code, 1, "{why}");
-    assert_eq!(said["lines"], ours + orphans, "{said}");
-    assert_eq!(said["matched"], ours, "{said}");
-    assert_eq!(said["breaks"]["orphan"], orphans, "{said}");
-    assert_eq!(said["stated"], Value::Null, "{said}");
+    assert_eq!(output["lines"], ours + orphans, "{output}");
+    assert_eq!(output["matched"], ours, "{output}");
+    assert_eq!(output["breaks"]["orphan"], orphans, "{output}");
+    assert_eq!(output["stated"], Value::Null, "{output}");
     let rows = office
         .number("SELECT count(*) FROM unstuck.settlement_row")
         .await;
@@ -123,7 +123,7 @@ async fn a_report_is_loaded_once_and_names_what_no_payment_of_ours_has() {
     let (_, again, why) = office.load("again.csv").await;
     assert_eq!(
         (again["breaks"].clone(), again["lines"].clone()),
-        (said["breaks"].clone(), said["lines"].clone())
+        (output["breaks"].clone(), output["lines"].clone())
     );
     assert!(why.contains("was loaded before"), "{why}");
     assert_eq!(
@@ -137,11 +137,11 @@ async fn a_report_is_loaded_once_and_names_what_no_payment_of_ours_has() {
     let twice = text.lines().take(2).collect::<Vec<_>>().join("\n") + "\n";
     let twice = twice.replace("2026-01-01", "2026-01-02");
     fs::write(office.folder.path().join("twice.csv"), twice).unwrap();
-    let (code, said, why) = office.load("twice.csv").await;
+    let (code, output, why) = office.load("twice.csv").await;
     assert_eq!(
-        (code, &said["breaks"]["duplicate"]),
+        (code, &output["breaks"]["duplicate"]),
         (1, &Value::from(1)),
-        "{said} {why}"
+        "{output} {why}"
     );
 }
 
@@ -162,8 +162,8 @@ async fn what_is_cut_off_or_contradicts_itself_is_seen_by_nobody() {
     let head = text.lines().next().unwrap();
     let cut = format!("{head}\n{}\nlast,ord", long.join("\n"));
     fs::write(office.folder.path().join("cut.csv"), cut).unwrap();
-    let (code, said, why) = office.load("cut.csv").await;
-    assert_eq!((code, said), (1, Value::Null), "{why}");
+    let (code, output, why) = office.load("cut.csv").await;
+    assert_eq!((code, output), (1, Value::Null), "{why}");
     assert!(
         why.contains("ends in the middle") && why.contains("Nothing from this file was loaded"),
         "{why}"
@@ -188,8 +188,8 @@ async fn what_is_cut_off_or_contradicts_itself_is_seen_by_nobody() {
     assert!(code == 1 && why.contains("the difference is"), "{why}");
     let whole = whole.replace(",,total,7,EUR,\n", "");
     fs::write(office.folder.path().join("whole.csv"), whole).unwrap();
-    let (code, said, why) = office.load("whole.csv").await;
-    assert_eq!((code, said["lines"].as_u64()), (1, Some(2_500)), "{why}");
+    let (code, output, why) = office.load("whole.csv").await;
+    assert_eq!((code, output["lines"].as_u64()), (1, Some(2_500)), "{why}");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -239,11 +239,11 @@ async fn a_load_that_is_killed_is_seen_by_nobody_and_can_be_done_again() {
         assert_eq!(office.number(seen).await, 0, "{seen}");
     }
     fs::write(office.folder.path().join("whole.csv"), &text).unwrap();
-    let (_, said, why) = office.load("whole.csv").await;
+    let (_, output, why) = office.load("whole.csv").await;
     assert_eq!(
-        said["matched"].as_u64(),
+        output["matched"].as_u64(),
         u64::try_from(ours).ok(),
-        "{said} {why}"
+        "{output} {why}"
     );
     assert_eq!(
         office
@@ -267,8 +267,8 @@ async fn a_loaded_report_is_a_source_of_the_case() {
         format!("{text}{refund}"),
     )
     .unwrap();
-    let (_, said, why) = office.load("refund.csv").await;
-    assert!(said["lines"].is_u64(), "{why}");
+    let (_, output, why) = office.load("refund.csv").await;
+    assert!(output["lines"].is_u64(), "{why}");
     let mut command = tokio::process::Command::new(binary());
     command
         .args(["triage", charge, "--json", "--export", "case.json"])
@@ -303,7 +303,7 @@ async fn a_loaded_report_is_a_source_of_the_case() {
 }
 
 /// Books that have these payments as well, one made a day: provider, order, status, minor units, ref.
-async fn books(payments: &[(&str, &str, &str, i64, &str)]) -> Office {
+async fn our_rows(payments: &[(&str, &str, &str, i64, &str)]) -> Office {
     let office = Box::pin(Office::open()).await;
     let mut connection = office.world.admin_options().connect().await.unwrap();
     for (nth, (provider, order, status, amount, of)) in (0_i32..).zip(payments) {
@@ -340,15 +340,15 @@ impl Office {
 fn load(office: &Office, form: &str, text: &str) -> (i32, Value, String) {
     fs::write(office.folder.path().join("report.csv"), text).unwrap();
     let ran = office.run(&["reconcile", "--provider", form, "--json", "report.csv"]);
-    let said: Value = serde_json::from_slice(&ran.stdout).unwrap_or(Value::Null);
-    let told = if said.is_null() {
-        said
+    let output: Value = serde_json::from_slice(&ran.stdout).unwrap_or(Value::Null);
+    let reported = if output.is_null() {
+        output
     } else {
-        json!([said["lines"], said["matched"], said["breaks"]])
+        json!([output["lines"], output["matched"], output["breaks"]])
     };
     (
         ran.status.code().unwrap(),
-        told,
+        reported,
         String::from_utf8_lossy(&ran.stderr).into_owned(),
     )
 }
@@ -362,7 +362,7 @@ async fn a_movement_in_two_reports_that_overlap_is_one() {
         ("stripe", "ord_r2", "succeeded", 3_000, "ch_a2"),
         ("stripe", "ord_r3", "succeeded", 4_000, "ch_a3"),
     ];
-    let office = books(&paid).await;
+    let office = our_rows(&paid).await;
     for text in [
         include_str!("../../fixtures/reports/stripe-monday-tuesday.csv"),
         include_str!("../../fixtures/reports/stripe-tuesday-wednesday.csv"),
@@ -388,13 +388,13 @@ async fn a_batch_that_is_not_what_was_paid_out_is_refused() {
         // The service stored the id of the capture.
         ("adyen", "ord_2", "succeeded", 3_000, "8800000000000012"),
     ];
-    let office = books(&paid).await;
-    let (code, told, why) = load(
+    let office = our_rows(&paid).await;
+    let (code, reported, why) = load(
         &office,
         "adyen",
         include_str!("../../fixtures/reports/adyen-batch-line-missing.csv"),
     );
-    assert_eq!((code, told), (1, Value::Null));
+    assert_eq!((code, reported), (1, Value::Null));
     assert!(
         why.contains("batch 77 Shop_NL adds up to EUR -29.70")
             && why.contains("Nothing from this file was loaded"),
@@ -421,7 +421,7 @@ async fn what_was_captured_in_part_or_came_back_from_the_bank_is_no_mismatch() {
         ("stripe", "o3", "failed", 5_000, "py_3"),
         ("stripe", "o4", "succeeded", 5_000, "py_4"),
     ];
-    let office = books(&paid).await;
+    let office = our_rows(&paid).await;
     let mut text = STRIPE.to_owned();
     for (nth, id, category, amount) in [
         (1, "ch_1", "charge", 100),
@@ -451,13 +451,13 @@ async fn what_was_captured_in_part_or_came_back_from_the_bank_is_no_mismatch() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn stripes_default_download_is_read_and_what_it_does_not_name_is_not_compared() {
-    let office = books(&[("stripe", "#1041", "succeeded", 2_000, "ch_1")]).await;
-    let (code, told, why) = load(
+    let office = our_rows(&[("stripe", "#1041", "succeeded", 2_000, "ch_1")]).await;
+    let (code, reported, why) = load(
         &office,
         "stripe",
         include_str!("../../fixtures/reports/stripe-default-columns.csv"),
     );
-    assert_eq!((code, told), (1, json!([4, 3, {}])));
+    assert_eq!((code, reported), (1, json!([4, 3, {}])));
     assert!(
         why.contains("NOT KNOWN whether 1 of its charges") && why.contains("charge_id"),
         "{why}"
@@ -467,7 +467,7 @@ async fn stripes_default_download_is_read_and_what_it_does_not_name_is_not_compa
 /// A charge that no row of ours carries is found by each of its ids and by its order, and judged.
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_charge_that_only_a_report_shows_is_found() {
-    let office = books(&[("stripe", "1001", "succeeded", 2_000, "pi_1")]).await;
+    let office = our_rows(&[("stripe", "1001", "succeeded", 2_000, "pi_1")]).await;
     let charge = |nth: u32, order: &str| {
         format!(
             "txn_{nth},2026-12-14 10:00:00,eur,20.00,0,20.00,charge,ch_{nth},ch_{nth},pi_{nth},{order}\n"
@@ -483,22 +483,22 @@ async fn a_charge_that_only_a_report_shows_is_found() {
         load(&office, "stripe", &text).1,
         json!([3, 1, {"orphan": 2}])
     );
-    let told = |what: &str| {
+    let reported = |what: &str| {
         let ran = office.run(&["triage", what, "--json"]);
-        let said: Value =
+        let output: Value =
             serde_json::from_slice(&ran.stdout).unwrap_or_else(|_| panic!("{what}: {ran:?}"));
-        (said["verdict"].clone(), said["charges"].clone())
+        (output["verdict"].clone(), output["charges"].clone())
     };
     for what in ["ch_9", "pi_9", "ord_9"] {
         assert_eq!(
-            told(what),
+            reported(what),
             (json!("paid_not_recorded"), json!(["ch_9"])),
             "{what}"
         );
     }
     for what in ["ch_2", "pi_2", "1001", "#1001"] {
         assert_eq!(
-            told(what),
+            reported(what),
             (json!("charged_twice"), json!(["ch_2", "pi_1"])),
             "{what}"
         );

@@ -6,16 +6,16 @@ use demo::service::Job;
 use super::town::{Town, by_hand};
 
 /// What the last report came to.
-async fn said(town: &Town) -> String {
-    let said = "SELECT what FROM service_events WHERE who = 'reconcile' ORDER BY id DESC LIMIT 1";
-    sqlx::query_scalar(said)
+async fn output(town: &Town) -> String {
+    let output = "SELECT what FROM service_events WHERE who = 'reconcile' ORDER BY id DESC LIMIT 1";
+    sqlx::query_scalar(output)
         .fetch_one(&town.pool)
         .await
         .unwrap()
 }
 
 #[tokio::test]
-async fn books_that_agree_are_accounted_for_and_a_report_is_imported_once() {
+async fn payment_rows_that_agree_are_accounted_for_and_a_report_is_imported_once() {
     let town = Town::open("settled").await;
     for n in 0..3 {
         assert_eq!(
@@ -38,7 +38,7 @@ async fn books_that_agree_are_accounted_for_and_a_report_is_imported_once() {
         0,
         "a report is imported once"
     );
-    assert_eq!(said(&town).await, "settlement: all accounted for");
+    assert_eq!(output(&town).await, "settlement: all accounted for");
     assert_eq!(town.breaches().await, Vec::<String>::new());
     town.pay("K-9", "ord_9", 500).await;
     town.desk().close_report().unwrap();
@@ -65,8 +65,8 @@ async fn what_differs_is_counted_by_its_kind_and_left_to_a_person() {
         .execute(&town.pool)
         .await
         .unwrap();
-    town.desk().charge_unasked("ord_orphan", 300, "EUR");
-    town.desk().destine(
+    town.desk().create_orphan_charge("ord_orphan", 300, "EUR");
+    town.desk().script_charge(
         "ord_open",
         ChargeScript {
             answer: Answer::Lost,
@@ -81,7 +81,7 @@ async fn what_differs_is_counted_by_its_kind_and_left_to_a_person() {
     town.desk().close_report().unwrap();
     town.run(Job::Reconcile).await;
     assert_eq!(
-        said(&town).await,
+        output(&town).await,
         "settlement: 1 amount, 1 duplicate, 1 orphan"
     );
     assert!(

@@ -17,7 +17,7 @@ pub struct Shop {
     pub client: reqwest::Client,
 }
 
-pub struct Told {
+pub struct ClientResponse {
     pub code: u16,
     pub body: Value,
     pub retry_after: Option<String>,
@@ -51,7 +51,13 @@ impl Shop {
         self.provider.desk()
     }
 
-    pub async fn pay(&self, pod: usize, key: &str, order: &str, amount: i64) -> Option<Told> {
+    pub async fn pay(
+        &self,
+        pod: usize,
+        key: &str,
+        order: &str,
+        amount: i64,
+    ) -> Option<ClientResponse> {
         self.pay_as("shop-eu", pod, key, order, amount).await
     }
 
@@ -62,7 +68,7 @@ impl Shop {
         key: &str,
         order: &str,
         amount: i64,
-    ) -> Option<Told> {
+    ) -> Option<ClientResponse> {
         let url = self.service.pod(pod).unwrap().url();
         let request = self
             .client
@@ -82,7 +88,7 @@ impl Shop {
             header("retry-after"),
             header("idempotent-replayed").is_some(),
         );
-        Some(Told {
+        Some(ClientResponse {
             code: answer.status().as_u16(),
             retry_after,
             replayed,
@@ -91,12 +97,18 @@ impl Shop {
     }
 
     /// Asks until the answer is something else than 409; how long that takes is the machine's business.
-    pub async fn pay_when_free(&self, pod: usize, key: &str, order: &str, amount: i64) -> Told {
+    pub async fn pay_when_free(
+        &self,
+        pod: usize,
+        key: &str,
+        order: &str,
+        amount: i64,
+    ) -> ClientResponse {
         let asked = async {
             loop {
-                let told = self.pay(pod, key, order, amount).await.unwrap();
-                if told.code != 409 {
-                    return told;
+                let reported = self.pay(pod, key, order, amount).await.unwrap();
+                if reported.code != 409 {
+                    return reported;
                 }
                 tokio::time::sleep(Duration::from_millis(100)).await;
             }
@@ -112,7 +124,7 @@ impl Shop {
         stalls.hang(order, StallPoint::BeforeSaving);
         let asking = self.pay(1, key, order, amount);
         tokio::select! {
-            told = asking => panic!("answered: {:?}", told.map(|told| told.code)),
+            reported = asking => panic!("answered: {:?}", reported.map(|reported| reported.code)),
             hangs = stalls.wait(order, Duration::from_mins(1)) => assert!(hangs, "the pod hangs"),
         }
         self.service.kill_pod(1);

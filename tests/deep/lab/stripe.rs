@@ -14,7 +14,7 @@ use sqlx::postgres::PgPoolOptions;
 
 use super::contract::finish;
 use super::port::{Seen, Yours, serve};
-use crate::support::handing::{Two, brisk_service, never_arrived};
+use crate::support::retry_approval::{Two, brisk_service, never_arrived};
 use crate::support::scene::{Scene, Stuck};
 use crate::support::stripe::{Card, Stripe, intent};
 
@@ -171,9 +171,9 @@ async fn opened(name: &str) -> (Scene, Stripe, Shop, Two, Stuck) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_was_never_sent_is_handed_back_and_charged_once() {
+async fn what_was_never_sent_is_released_for_retry_and_charged_once() {
     let (scene, stripe, shop, mut two, stuck) = opened("never").await;
-    two.hand_back(&stuck).await;
+    two.retry_request(&stuck).await;
     assert_eq!(stripe.take_service_writes(), [], "nobody has charged yet");
     // A recoverer that starts twice, and a client that asks again, change nothing any more.
     for _ in 0..2 {
@@ -286,9 +286,9 @@ async fn what_was_declined_is_cancelled_by_the_service_and_finished_as_failed() 
     // The client's retry gets the final no, and nobody charges again.
     assert_eq!(
         scene
-            .told(0, &stuck)
+            .reported(0, &stuck)
             .await
-            .map(|told| (told.code, told.fresh)),
+            .map(|reported| (reported.code, reported.fresh)),
         Some((402, false))
     );
     let taken: i64 = stripe

@@ -7,8 +7,8 @@ use demo::provider::{LabProvider, ProviderControl, ProviderFeatures};
 use demo::service::{
     Job, JobReport, Recoverer, Service, ServiceBehaviour, ServiceOptions, StallPoint, Stalls,
 };
+use mapping::named_query::NamedQuery;
 use mapping::profile::{Installed, Profile};
-use mapping::question::Question;
 use serde_json::{Value, json};
 use sqlx::AssertSqlSafe;
 use sqlx::postgres::{PgPool, PgPoolOptions};
@@ -30,7 +30,7 @@ pub struct Town {
 
 /// What a client was told.
 #[derive(Debug, Clone, PartialEq)]
-pub struct Told {
+pub struct ClientResponse {
     pub code: u16,
     pub body: Value,
     pub replayed: bool,
@@ -127,7 +127,7 @@ impl Town {
         path: &str,
         key: Option<&str>,
         body: &Value,
-    ) -> Told {
+    ) -> ClientResponse {
         self.send_as("shop-eu", method, path, key, body).await
     }
 
@@ -138,7 +138,7 @@ impl Town {
         path: &str,
         key: Option<&str>,
         body: &Value,
-    ) -> Told {
+    ) -> ClientResponse {
         let url = self.service.pod(0).unwrap().url();
         let mut request = self
             .client
@@ -150,14 +150,14 @@ impl Town {
         }
         let answer = request.send().await.unwrap();
         let replayed = answer.headers().contains_key("idempotent-replayed");
-        Told {
+        ClientResponse {
             code: answer.status().as_u16(),
             replayed,
             body: answer.json().await.unwrap(),
         }
     }
 
-    pub async fn pay(&self, key: &str, order: &str, amount: i64) -> Told {
+    pub async fn pay(&self, key: &str, order: &str, amount: i64) -> ClientResponse {
         let body =
             json!({"order_id": order, "amount": amount, "currency": "EUR", "customer_id": "cus_1"});
         self.send(reqwest::Method::POST, "/payments", Some(key), &body)
@@ -206,11 +206,7 @@ impl Town {
     /// How many webhooks wait, as the console counts them.
     pub async fn waiting_webhooks(&self) -> i64 {
         let reference = Profile::of(&mapping::built_in::schema(), Installed::No);
-        let pulse = reference
-            .question(Question::Pulse)
-            .unwrap()
-            .sql()
-            .to_owned();
+        let pulse = reference.query(NamedQuery::Pulse).unwrap().sql().to_owned();
         let rows = sqlx::query(AssertSqlSafe(pulse))
             .bind(0_i64)
             .bind(30_i64)

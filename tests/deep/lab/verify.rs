@@ -121,7 +121,7 @@ fn the_command_prints_both_columns_and_leaves_the_consoles_database_alone() {
         .with("UNSTUCK_DATABASE_URL", &production)
         .run(&["lab", "verify"]);
     assert_eq!((ran.code, ran.complained.as_str()), (0, ""), "{ran:?}");
-    let lines: Vec<&str> = ran.said.lines().collect();
+    let lines: Vec<&str> = ran.output.lines().collect();
     assert!(
         lines[0].starts_with("This experiment"),
         "what runs is said first"
@@ -140,7 +140,7 @@ fn the_command_prints_both_columns_and_leaves_the_consoles_database_alone() {
             .iter()
             .all(|line| line.chars().count() <= 80 && line.is_ascii()),
         "{}",
-        ran.said
+        ran.output
     );
     assert_eq!(
         canary.accept().unwrap_err().kind(),

@@ -40,7 +40,7 @@ async fn delivered(town: &Town, order: &str, wanted: usize) {
 
 /// A payment whose answer was lost, so that only the provider's word can end it.
 async fn lost(town: &Town, order: &str, fate: ChargeScript) {
-    town.desk().destine(
+    town.desk().script_charge(
         order,
         ChargeScript {
             answer: Answer::Lost,
@@ -204,7 +204,7 @@ async fn an_event_of_an_unknown_payment_is_kept_until_there_is_one() {
             changed: 0
         }
     );
-    town.desk().destine(
+    town.desk().script_charge(
         "ord_1",
         ChargeScript {
             answer: Answer::NeverArrived,
@@ -300,21 +300,21 @@ async fn nobody_else_can_speak_for_the_provider() {
 async fn a_lost_webhook_is_lost_and_a_late_one_is_late() {
     let town = Town::open("webhook lost").await;
     town.subscribe();
-    town.desk().destine(
+    town.desk().script_charge(
         "ord_1",
         ChargeScript {
             notice: Some(Notice::Lost),
             ..ChargeScript::default()
         },
     );
-    town.desk().destine(
+    town.desk().script_charge(
         "ord_2",
         ChargeScript {
             notice: Some(Notice::Late(Duration::from_millis(300))),
             ..ChargeScript::default()
         },
     );
-    town.desk().destine(
+    town.desk().script_charge(
         "ord_3",
         ChargeScript {
             notice: Some(Notice::Twice),

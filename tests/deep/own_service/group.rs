@@ -62,7 +62,7 @@ async fn incident_in(environment: &str, count: i64, policy: &str) -> Shop {
 
 #[track_caller]
 fn parsed(ran: &Ran) -> Value {
-    serde_json::from_str(&ran.said).unwrap_or_else(|_| panic!("{ran:?}"))
+    serde_json::from_str(&ran.output).unwrap_or_else(|_| panic!("{ran:?}"))
 }
 
 async fn plan_all(operator: &Operator) -> (String, Value) {
@@ -146,7 +146,7 @@ async fn a_run_of_400_that_is_killed_ten_times_ends_each_payment_once() {
     assert!(killed >= 5, "only {killed} runs were interrupted");
     let last = operator.run(&apply(&plan)).await;
     assert!(
-        last.code < 3 && !last.said.contains("not attempted"),
+        last.code < 3 && !last.output.contains("not attempted"),
         "{last:?}"
     );
     assert!(last.complained.contains("400 of 400"), "{last:?}");
@@ -175,7 +175,7 @@ async fn the_report_is_closed_only_when_every_payment_agrees_with_the_provider()
     let (plan, _) = plan_all(&operator).await;
     let applied = operator.run(&apply(&plan)).await;
     assert!(
-        applied.code == 0 && applied.said.contains("30 done"),
+        applied.code == 0 && applied.output.contains("30 done"),
         "{applied:?}"
     );
     let ran = operator
@@ -193,7 +193,7 @@ async fn the_report_is_closed_only_when_every_payment_agrees_with_the_provider()
         "The workers died after the call",
         "changes are not listed",
     ] {
-        assert!(markdown.said.contains(words), "{markdown:?}");
+        assert!(markdown.output.contains(words), "{markdown:?}");
     }
 
     shop.run("UPDATE payments SET status = 'failed' WHERE amount = 5000")
@@ -327,7 +327,7 @@ async fn a_canary_that_violates_a_rule_stops_the_run() {
     ] {
         let (ran, ended) = apply_with_rule(violated).await;
         assert_eq!((ran.code, ended.as_str()), (1, changed), "{ran:?}");
-        assert!(ran.said.contains("violates rule T1"), "{ran:?}");
+        assert!(ran.output.contains("violates rule T1"), "{ran:?}");
     }
 }
 

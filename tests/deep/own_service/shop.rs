@@ -276,7 +276,7 @@ async fn install(database: &LabDatabase, configuration: &str) -> String {
     assert_eq!(ran.code, 0, "{ran:?}");
     let advice = Regex::new(r"GRANT unstuck_operator(\w*)").unwrap();
     let found = advice
-        .captures(&ran.said)
+        .captures(&ran.output)
         .unwrap_or_else(|| panic!("{ran:?}"));
     found[1].to_owned()
 }

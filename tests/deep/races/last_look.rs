@@ -3,7 +3,7 @@
 use demo::provider::{ChargeScript, Reach, ResponseMode};
 use guard::action::Request;
 
-use super::handed_back::opened;
+use super::requested_retry::opened;
 use super::{every_intent_ended, is_done, is_no, paid_once};
 use crate::support::scene::{Scene, by_hand};
 
@@ -12,27 +12,29 @@ async fn what_the_provider_no_longer_says_is_not_written() {
     let mut scene = Scene::open("a last look", by_hand()).await;
     let (records, login) = (scene.stuck(3).await, scene.login("kim").await);
     let mut kim = scene.console("kim", &login).await;
-    for (stuck, heard) in
+    for (stuck, received) in
         records
             .iter()
             .zip(["REVERSED", "SEVERAL CHARGES", "PROVIDER DID NOT ANSWER"])
     {
-        scene.desk().destine(&stuck.order, ChargeScript::default());
+        scene
+            .desk()
+            .script_charge(&stuck.order, ChargeScript::default());
         let armed = kim.ready(stuck).await;
-        match heard {
+        match received {
             "REVERSED" => drop(
                 scene
                     .desk()
                     .refund(&scene.desk().charges(&stuck.order)[0].id),
             ),
             "SEVERAL CHARGES" => scene.charge_with("another key", stuck).await,
-            _ => scene.desk().set_mood(ResponseMode {
+            _ => scene.desk().set_response_mode(ResponseMode {
                 reading: Reach::Unavailable,
                 ..ResponseMode::default()
             }),
         }
         let outcome = kim.act(armed).await.outcome;
-        assert!(is_no(&outcome), "{heard}: {outcome:?}");
+        assert!(is_no(&outcome), "{received}: {outcome:?}");
         assert_eq!(scene.payments(&stuck.order).await, "unknown -");
         // The new answer is stored: nobody plans on the old one again.
         assert_eq!(
@@ -41,12 +43,12 @@ async fn what_the_provider_no_longer_says_is_not_written() {
                 .newest_evidence()
                 .unwrap()
                 .outcome
-                .word(),
-            heard
+                .as_str(),
+            received
         );
         kim.plan(Request::Resume, stuck).await.unwrap_err();
     }
-    scene.desk().set_mood(ResponseMode::default());
+    scene.desk().set_response_mode(ResponseMode::default());
     assert!(is_done(&kim.resume(&records[2]).await));
     paid_once(&scene, &records[2]).await;
     every_intent_ended(&scene).await;

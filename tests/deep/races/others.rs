@@ -3,7 +3,7 @@
 use engine::clock;
 use guard::action::Request;
 use guard::log::Outcome;
-use guard::plan::{Words, draw};
+use guard::plan::{OperatorInput, draw};
 use serde_json::json;
 
 use super::{is_done, paid_once};
@@ -35,20 +35,20 @@ async fn ones_own_hold_goes_on_and_anothers_refuses() {
         "{refused}"
     );
     assert!(lee.plan(Request::Hold, &stuck).await.is_err());
-    let dossier = lee.read(&stuck).await;
+    let record_facts = lee.read(&stuck).await;
     let mut raw = scene.raw(&lees).await;
     let order = |operator: &str, evidence: &payments::ids::EvidenceId| {
         json!({
             "action": "adopt", "environment": "demo", "operator": operator, "scope": stuck.id.scope, "key": stuck.id.key,
-            "version": dossier.detail.record.version, "attempt": dossier.detail.record.attempt, "plan_hash": "by hand",
+            "version": record_facts.detail.record.version, "attempt": record_facts.detail.record.attempt, "plan_hash": "by hand",
             "reason": "by hand", "ticket": "INC-1", "evidence_id": evidence,
             "expect": {
-                "payment_id": dossier.detail.record.payment, "provider_ref": scene.desk().charges(&stuck.order)[0].id,
+                "payment_id": record_facts.detail.record.payment, "provider_ref": scene.desk().charges(&stuck.order)[0].id,
                 "amount": stuck.amount, "currency": "EUR",
             },
         })
     };
-    let evidence = dossier.evidence[0].id.unwrap();
+    let evidence = record_facts.evidence[0].id.unwrap();
     // Also to one who borrows the holder's name: the hold is the login's.
     for operator in ["lee", "kim"] {
         let order = intended(&mut raw, order(operator, &evidence)).await;
@@ -109,13 +109,13 @@ async fn a_plan_that_was_overtaken_is_refused_with_the_difference() {
     let plan = kim.plan(Request::Resume, &stuck).await.unwrap();
     assert_eq!(scene.pay(1, &stuck).await, Some(201));
     let refused = kim.arm(plan, &stuck).await.unwrap_err().to_string();
-    for said in [
+    for output in [
         "The record changed",
         "record processing -> done",
         "attempt 1 -> 2",
         "Nothing was sent",
     ] {
-        assert!(refused.contains(said), "{said}: {refused}");
+        assert!(refused.contains(output), "{output}: {refused}");
     }
     // Between the last reading and the call somebody else holds it: the function looks under lock.
     let stuck = records.remove(0);
@@ -131,15 +131,15 @@ async fn a_plan_that_was_overtaken_is_refused_with_the_difference() {
     // A phrase that is not the plan's own arms nothing.
     let stuck = records.remove(0);
     kim.look_up(&stuck).await;
-    let dossier = kim.read(&stuck).await;
-    let plan = draw(Request::Resume, &dossier, &kim.context, clock::now()).unwrap();
-    let words = Words {
+    let record_facts = kim.read(&stuck).await;
+    let plan = draw(Request::Resume, &record_facts, &kim.context, clock::now()).unwrap();
+    let input = OperatorInput {
         reason: "the worker died after the charge".to_owned(),
         ticket: "INC-1".to_owned(),
-        ..Words::default()
+        ..OperatorInput::default()
     };
     let refused = plan
-        .arm(&dossier, &words, &kim.context, clock::now())
+        .arm(&record_facts, &input, &kim.context, clock::now())
         .unwrap_err()
         .to_string();
     assert!(refused.contains("phrase does not match"), "{refused}");

@@ -36,8 +36,8 @@ async fn the_charge_of_the_orders_other_payment_is_never_adopted() {
     let mut kim = scene.console("kim", &login).await;
     // The provider lists the charge by order: it is shown, and decides nothing.
     kim.look_up(&other).await;
-    let dossier = kim.read(&other).await;
-    let seen = serde_json::to_value(&dossier.evidence[0])
+    let record_facts = kim.read(&other).await;
+    let seen = serde_json::to_value(&record_facts.evidence[0])
         .unwrap()
         .to_string();
     let charge = scene.desk().charges("ord_1")[0].id.clone();
@@ -74,8 +74,8 @@ async fn forged_order(
     other: &Stuck,
     evidence: &Value,
 ) -> Value {
-    let dossier = kim.read(other).await;
-    let record = &dossier.detail.record;
+    let record_facts = kim.read(other).await;
+    let record = &record_facts.detail.record;
     json!({
         "action": "adopt", "environment": "demo", "operator": "kim", "scope": other.id.scope, "key": other.id.key,
         "version": record.version, "attempt": record.attempt, "plan_hash": "forged", "reason": "forged", "ticket": "INC-1",

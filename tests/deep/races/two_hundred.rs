@@ -15,8 +15,8 @@ use guard::plan::Armed;
 
 use super::{every_intent_ended, insist, is_done, is_no, paid_once};
 use crate::support::decisions::STEPS;
-use crate::support::handing::{Two, brisk_service, never_arrived};
-use crate::support::scene::{Console, Scene, Stuck, Told};
+use crate::support::retry_approval::{Two, brisk_service, never_arrived};
+use crate::support::scene::{ClientResponse, Console, Scene, Stuck};
 
 const LOST: usize = 160;
 const NEVER: usize = 40;
@@ -89,7 +89,7 @@ async fn after<T>(scene: &Scene, sign: Option<&String>, work: impl Future<Output
 fn claims(
     outcomes: [(&str, &Outcome); 2],
     recovered: &Recovered,
-    told: Option<Told>,
+    reported: Option<ClientResponse>,
 ) -> Vec<String> {
     let mut claims: Vec<String> = outcomes
         .iter()
@@ -99,8 +99,8 @@ fn claims(
     if *recovered == Recovered::Finished {
         claims.push("recoverer".to_owned());
     }
-    if told
-        == Some(Told {
+    if reported
+        == Some(ClientResponse {
             code: 201,
             fresh: true,
         })
@@ -132,7 +132,7 @@ async fn lost_answers(scene: &Scene, kim: &mut Console, lee: &mut Console) -> Sp
         );
         let sign = turn.sign(stuck, scene.number(&calls).await);
         let waits = |who: Favoured| sign.as_ref().filter(|_| who != turn);
-        let (one, two, recovered, told) = tokio::join!(
+        let (one, two, recovered, reported) = tokio::join!(
             after(scene, waits(Favoured::Kim), kim.act(one)),
             after(scene, waits(Favoured::Lee), lee.act(two)),
             after(
@@ -140,7 +140,7 @@ async fn lost_answers(scene: &Scene, kim: &mut Console, lee: &mut Console) -> Sp
                 waits(Favoured::Recoverer),
                 scene.service.recover(&stuck.id)
             ),
-            after(scene, waits(Favoured::Nobody), scene.told(1, stuck)),
+            after(scene, waits(Favoured::Nobody), scene.reported(1, stuck)),
         );
         let (one, two, recovered) = (
             &one.outcome,
@@ -151,7 +151,7 @@ async fn lost_answers(scene: &Scene, kim: &mut Console, lee: &mut Console) -> Sp
             [one, two].iter().all(|o| is_done(o) || is_no(o)),
             "round {round}: {one:?}, {two:?}"
         );
-        let mut claimed = claims([("kim", one), ("lee", two)], &recovered, told);
+        let mut claimed = claims([("kim", one), ("lee", two)], &recovered, reported);
         // Nobody has to have won: a retry may hold the lease and meet another's fence. Then the client comes again.
         if claimed.is_empty() && !scene.payments(&stuck.order).await.starts_with("succeeded") {
             scene.until_expired(&stuck.id).await;
@@ -181,7 +181,7 @@ async fn lost_answers(scene: &Scene, kim: &mut Console, lee: &mut Console) -> Sp
 }
 
 /// One round on a record that was never charged; whether it was handed back.
-async fn handed_back(
+async fn requested_retry(
     scene: &Scene,
     round: usize,
     stuck: &Stuck,
@@ -202,10 +202,10 @@ async fn handed_back(
     );
     let (first, second) = [(None, Some(&there)), (Some(&holding), None), (None, None)][round % 3];
     let third = first.or(second);
-    let (sent, held, told) = tokio::join!(
+    let (sent, held, reported) = tokio::join!(
         after(scene, first, kim.act(send)),
         after(scene, second, lee.act(hold)),
-        after(scene, third, scene.told(1, stuck)),
+        after(scene, third, scene.reported(1, stuck)),
     );
     for outcome in [&sent.outcome, &held.outcome] {
         assert!(
@@ -222,15 +222,16 @@ async fn handed_back(
         assert!(is_done(&released), "{released:?}");
     }
     let mut fresh = usize::from(
-        told == Some(Told {
-            code: 201,
-            fresh: true,
-        }),
+        reported
+            == Some(ClientResponse {
+                code: 201,
+                fresh: true,
+            }),
     );
     let answered = async {
         loop {
-            match scene.told(1, stuck).await {
-                Some(Told {
+            match scene.reported(1, stuck).await {
+                Some(ClientResponse {
                     code: 201,
                     fresh: now,
                 }) => break usize::from(now),
@@ -252,7 +253,7 @@ async fn handed_back(
 }
 
 /// Every hand back ends, and says `finished` by its own doing exactly where the recoverer finished the payment.
-async fn hand_backs_ended(scene: &Scene) {
+async fn retry_requests_ended(scene: &Scene) {
     let open = format!(
         "SELECT count(*) FROM unstuck.decision q WHERE q.action = 'hand_back' AND 1 <> \
         (SELECT count(*) FROM {STEPS} v WHERE v.decision = q.id AND v.event <> 'taken')"
@@ -300,7 +301,7 @@ async fn two_consoles_the_recoverer_and_a_retry_on_a_charge_that_was_lost() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_hand_back_a_hold_the_recoverer_and_a_retry_on_what_was_never_charged() {
+async fn a_retry_request_a_hold_the_recoverer_and_a_retry_on_what_was_never_charged() {
     let (scene, mut two, mut lee) = Box::pin(opened("never charged")).await;
     let cast = (0..NEVER).map(|nth| {
         (
@@ -313,18 +314,20 @@ async fn a_hand_back_a_hold_the_recoverer_and_a_retry_on_what_was_never_charged(
     let (mut split, mut accepted) = (Split::new(), 0);
     for batch in records.chunks(BATCH) {
         for stuck in batch {
-            scene.desk().destine(&stuck.order, ChargeScript::default());
+            scene
+                .desk()
+                .script_charge(&stuck.order, ChargeScript::default());
         }
         let armed = two.approved(&batch.iter().collect::<Vec<_>>()).await;
         for (round, (stuck, send)) in batch.iter().zip(armed).enumerate() {
             accepted += usize::from(
-                handed_back(&scene, round, stuck, (&mut two.kim, send), &mut lee).await,
+                requested_retry(&scene, round, stuck, (&mut two.kim, send), &mut lee).await,
             );
             *split.entry(winner(&scene, stuck).await).or_default() += 1;
         }
     }
     println!("{NEVER} rounds without one, {accepted} handed back, by winner: {split:?}");
-    hand_backs_ended(&scene).await;
+    retry_requests_ended(&scene).await;
     all_done(&scene, NEVER).await;
     scene.close().await;
 }

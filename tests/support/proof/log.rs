@@ -167,9 +167,9 @@ fn statements_of_many_lines_are_one_and_executions_are_seen() {
     );
     let mut follower = Follower::new(PathBuf::new());
     let entries = follower.split(&text);
-    let said: Vec<_> = entries.iter().filter_map(Entry::statement).collect();
+    let output: Vec<_> = entries.iter().filter_map(Entry::statement).collect();
     assert_eq!(
-        said,
+        output,
         ["DELETE\nFROM payments", "SELECT 1", "TRUNCATE payments"]
     );
     assert_eq!(

@@ -52,7 +52,7 @@ pub async fn install(admin: &mut PgConnection) {
 
 /// What an application changed, and what of it must not be.
 #[derive(Debug, Default)]
-pub struct Seen {
+pub struct ObservedChanges {
     /// Transactions that changed anything, by the log row they wrote: `outcome adopt done`.
     pub transactions: BTreeMap<String, usize>,
     pub broken: Vec<String>,
@@ -75,7 +75,7 @@ struct Transaction {
 }
 
 /// Reads what the triggers saw of an application.
-pub async fn seen(admin: &mut PgConnection, application: &str) -> Seen {
+pub async fn seen(admin: &mut PgConnection, application: &str) -> ObservedChanges {
     let rows = sqlx::query("SELECT xid, action, tab, log_id, entry, word, result, intent FROM proof.seen WHERE application = $1 ORDER BY id")
         .bind(application)
         .fetch_all(admin)
@@ -106,8 +106,8 @@ pub async fn seen(admin: &mut PgConnection, application: &str) -> Seen {
     judge(order.iter().filter_map(|xid| transactions.get(xid)))
 }
 
-fn judge<'t>(transactions: impl Iterator<Item = &'t Transaction>) -> Seen {
-    let mut seen = Seen::default();
+fn judge<'t>(transactions: impl Iterator<Item = &'t Transaction>) -> ObservedChanges {
+    let mut seen = ObservedChanges::default();
     let mut intents = BTreeSet::new();
     // Loading a settlement report and storing live reconciliation's state write their own tables, and no log.
     let loads_a_report = |transaction: &&Transaction| {

@@ -2,15 +2,19 @@
 
 use std::time::{Duration, Instant};
 
-use unstuck::shell::film::{Film, Piece};
+use unstuck::shell::recording::{ConsoleRecording, Piece};
 
 use super::Camera;
 
 /// Cuts what was written to a terminal by the camera.
-pub fn film(size: (u16, u16), written: &[(Instant, Vec<u8>)], cuts: &[(Instant, Camera)]) -> Film {
-    let mut film = Film {
+pub fn recording(
+    size: (u16, u16),
+    written: &[(Instant, Vec<u8>)],
+    cuts: &[(Instant, Camera)],
+) -> ConsoleRecording {
+    let mut recording = ConsoleRecording {
         size,
-        ..Film::default()
+        ..ConsoleRecording::default()
     };
     // A piece may end inside a character: its bytes wait for the rest.
     let mut open: Vec<u8> = Vec::new();
@@ -24,20 +28,21 @@ pub fn film(size: (u16, u16), written: &[(Instant, Vec<u8>)], cuts: &[(Instant, 
         let text = String::from_utf8(std::mem::replace(&mut open, rest))
             .expect("it was looked at just now");
         if !text.is_empty() {
-            film.pieces
+            recording
+                .pieces
                 .push((shown_before(*at, cuts), Piece::Output(text)));
         }
     }
-    film
+    recording
 }
 
 /// Everything a film writes to a terminal.
-pub fn written(film: &Film) -> String {
+pub fn written(recording: &ConsoleRecording) -> String {
     let text = |(_, piece): &(Duration, Piece)| match piece {
         Piece::Output(text) => text.clone(),
         Piece::Resized(..) => String::new(),
     };
-    film.pieces.iter().map(text).collect()
+    recording.pieces.iter().map(text).collect()
 }
 
 /// How much film was shown before this moment.

@@ -135,7 +135,7 @@ impl Parser {
                 self.at += 1;
                 Ok(text)
             }
-            other => Err(format!("{what} was expected, not {}", said(other))),
+            other => Err(format!("{what} was expected, not {}", describe(other))),
         }
     }
 
@@ -146,7 +146,10 @@ impl Parser {
                 self.at += 1;
                 Ok(word)
             }
-            other => Err(format!("{what} was expected, not {}", said(other.as_ref()))),
+            other => Err(format!(
+                "{what} was expected, not {}",
+                describe(other.as_ref())
+            )),
         }
     }
 
@@ -161,7 +164,10 @@ impl Parser {
 
     fn number(&mut self, what: &str) -> Parsed<f64> {
         let Some(Kind::Number(digits)) = self.peek().cloned() else {
-            return Err(format!("{what} was expected, not {}", said(self.peek())));
+            return Err(format!(
+                "{what} was expected, not {}",
+                describe(self.peek())
+            ));
         };
         self.at += 1;
         digits.parse().map_err(|_| format!("{digits} is no number"))
@@ -241,7 +247,7 @@ impl Parser {
         let Some(Kind::Regex(pattern)) = self.peek().cloned() else {
             return Err(format!(
                 "a /pattern/ was expected, not {}",
-                said(self.peek())
+                describe(self.peek())
             ));
         };
         self.at += 1;
@@ -250,19 +256,19 @@ impl Parser {
 
     fn setting(&mut self) -> Parsed<Setting> {
         let name = self.word("a setting")?;
-        let picture = |_| Setting::Picture;
+        let image = |_| Setting::Image;
         match name.as_str() {
             "Shell" => self.text("a shell").map(Setting::Shell),
             "TypingSpeed" => self.time().map(Setting::TypingSpeed),
             "WaitTimeout" => self.time().map(Setting::WaitTimeout),
             "WaitPattern" => self.pattern().map(Setting::WaitPattern),
-            "FontFamily" | "MarginFill" => self.text("a text").map(|_| Setting::Picture),
+            "FontFamily" | "MarginFill" => self.text("a text").map(|_| Setting::Image),
             "FontSize" | "LetterSpacing" | "LineHeight" | "Framerate" | "PlaybackSpeed"
             | "Width" | "Height" | "Padding" | "Margin" | "WindowBarSize" | "BorderRadius" => {
-                self.number("a number").map(picture)
+                self.number("a number").map(image)
             }
             "LoopOffset" => {
-                let offset = self.number("a number").map(picture)?;
+                let offset = self.number("a number").map(image)?;
                 self.take_sign('%');
                 Ok(offset)
             }
@@ -276,9 +282,9 @@ impl Parser {
                     self.at += 1;
                     serde_json::from_str::<serde_json::Value>(&json)
                         .map_err(|e| format!("the theme is no JSON: {e}"))?;
-                    return Ok(Setting::Picture);
+                    return Ok(Setting::Image);
                 }
-                self.text("a theme").map(|_| Setting::Picture)
+                self.text("a theme").map(|_| Setting::Image)
             }
             "Columns" | "Rows" => Err(format!("Set {name} is refused by VHS before 0.12")),
             other => Err(format!("{other} is no setting of a tape")),
@@ -301,7 +307,7 @@ impl Parser {
                     return Err(format!(
                         "{}+ needs a key, not {}",
                         modifiers.join("+"),
-                        said(other.as_ref())
+                        describe(other.as_ref())
                     ));
                 }
             };
@@ -342,7 +348,7 @@ fn output(path: String) -> Parsed<Command> {
 
 fn one_of(word: &str, words: &[&str]) -> Parsed<Setting> {
     if words.contains(&word) {
-        Ok(Setting::Picture)
+        Ok(Setting::Image)
     } else {
         Err(format!("{word} is none of {}", words.join(", ")))
     }
@@ -352,7 +358,7 @@ fn seconds(number: f64) -> Parsed<Duration> {
     Duration::try_from_secs_f64(number).map_err(|e| e.to_string())
 }
 
-fn said(kind: Option<&Kind>) -> String {
+fn describe(kind: Option<&Kind>) -> String {
     kind.map_or_else(
         || "the end of the tape".to_owned(),
         |kind| format!("{kind:?}"),

@@ -5,9 +5,9 @@ use std::path::Path;
 use std::time::{Duration, Instant};
 
 use regex::Regex;
-use unstuck::shell::film::Film;
+use unstuck::shell::recording::ConsoleRecording;
 
-use super::cast::film;
+use super::cast::recording;
 use super::{Camera, Command, On, Setting, Step, Tape};
 use crate::support::keys::Key;
 use crate::support::launch::{Launch, binary};
@@ -27,18 +27,18 @@ pub enum Pace {
     /// For a test: pauses are cut short.
     Test,
     /// For people who watch the film: pauses and typing as the tape says.
-    Film,
+    Recording,
 }
 
 /// What a played tape leaves to look at.
 #[derive(Debug, Default)]
 pub struct Played {
     /// Name and picture of every `Screenshot`, in order.
-    pub pictures: Vec<(String, View)>,
+    pub screenshots: Vec<(String, View)>,
     /// Line and screen of every `Wait` that came true.
     pub waits: Vec<(usize, String)>,
     /// What was written, when, and what of it the film shows.
-    pub film: Film,
+    pub recording: ConsoleRecording,
     /// The screen after the last command.
     pub last: String,
 }
@@ -72,7 +72,7 @@ pub fn play(name: &str, tape: &Tape, launch: Launch, pace: Pace) -> Result<Playe
     }
     player.pty.wait_quiet(Duration::from_millis(150));
     player.played.last = player.pty.screen();
-    player.played.film = film(size, &player.pty.film(), &player.cuts);
+    player.played.recording = recording(size, &player.pty.recording(), &player.cuts);
     Ok(player.played)
 }
 
@@ -138,13 +138,15 @@ impl Player {
             Command::Camera(camera) => self.cuts.push((now(), *camera)),
             Command::Screenshot(path) => {
                 self.pty.wait_quiet(Duration::from_millis(150));
-                self.played.pictures.push((path.clone(), self.pty.view()));
+                self.played
+                    .screenshots
+                    .push((path.clone(), self.pty.view()));
             }
             Command::Copy(text) => self.clipboard.clone_from(text),
             Command::Paste => self.pty.paste(&self.clipboard),
             Command::Sleep(time) => std::thread::sleep(match self.pace {
                 Pace::Test => (*time).min(LONGEST_SLEEP),
-                Pace::Film => *time,
+                Pace::Recording => *time,
             }),
             Command::Type { text, speed } => {
                 for c in text.chars() {
@@ -174,7 +176,7 @@ impl Player {
             Setting::TypingSpeed(speed) => self.typing = *speed,
             Setting::WaitTimeout(timeout) => self.timeout = *timeout,
             Setting::WaitPattern(pattern) => self.pattern = pattern.clone(),
-            Setting::Shell(_) | Setting::Picture => {}
+            Setting::Shell(_) | Setting::Image => {}
         }
     }
 
@@ -184,7 +186,7 @@ impl Player {
         let wanted = speed.unwrap_or(self.typing);
         std::thread::sleep(match self.pace {
             Pace::Test => wanted.clamp(fastest, slowest),
-            Pace::Film => wanted.max(fastest),
+            Pace::Recording => wanted.max(fastest),
         });
     }
 

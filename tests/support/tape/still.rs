@@ -56,15 +56,10 @@ pub fn keep(name: &str, view: &View) {
 
 /// Draws screens of one size as one moving PNG that begins again at its end; browsers play it.
 pub fn moving(views: &[&View]) -> Vec<u8> {
-    encoded(
-        &views
-            .iter()
-            .map(|view| drawn(view))
-            .collect::<Vec<Picture>>(),
-    )
+    encoded(&views.iter().map(|view| drawn(view)).collect::<Vec<Image>>())
 }
 
-fn drawn(view: &View) -> Picture {
+fn drawn(view: &View) -> Image {
     let font =
         FontRef::try_from_slice(epaint_default_fonts::HACK_REGULAR).expect("the font is a font");
     let scaled = font.as_scaled(PxScale::from(LETTER));
@@ -77,7 +72,7 @@ fn drawn(view: &View) -> Picture {
         columns * cell.0 + 2 * MARGIN,
         view.rows.len() * cell.1 + 2 * MARGIN,
     );
-    let mut picture = Picture {
+    let mut image = Image {
         size,
         pixels: vec![PAPER; size.0 * size.1],
     };
@@ -85,12 +80,12 @@ fn drawn(view: &View) -> Picture {
         for (column, glyph) in glyphs.iter().enumerate() {
             let at = (MARGIN + column * cell.0, MARGIN + row * cell.1);
             let (ink, paper) = colours(glyph);
-            picture.fill(at, cell, paper);
+            image.fill(at, cell, paper);
             let Some(letter) = glyph.text.chars().next().filter(|c| !c.is_whitespace()) else {
                 continue;
             };
             if let dots @ 0x2801..=0x28ff = u32::from(letter) {
-                picture.dots(at, cell, dots & 0xff, ink);
+                image.dots(at, cell, dots & 0xff, ink);
                 continue;
             }
             let letter = in_font(letter);
@@ -103,29 +98,29 @@ fn drawn(view: &View) -> Picture {
             let bounds = outline.px_bounds();
             let (left, top) = (exact(at.0) + bounds.min.x, exact(at.1) + bounds.min.y);
             let place = |from: f32, step: u32| whole(from) + usize::try_from(step).unwrap_or(0);
-            outline.draw(|x, y, cover| picture.blend((place(left, x), place(top, y)), ink, cover));
+            outline.draw(|x, y, cover| image.blend((place(left, x), place(top, y)), ink, cover));
         }
     }
-    picture
+    image
 }
 
-fn encoded(pictures: &[Picture]) -> Vec<u8> {
+fn encoded(screenshots: &[Image]) -> Vec<u8> {
     let mut bytes = Vec::new();
     let number = |many: usize| u32::try_from(many).expect("a picture of a screen is small");
-    let size = pictures.first().expect("a picture").size;
+    let size = screenshots.first().expect("a picture").size;
     let mut encoder = png::Encoder::new(&mut bytes, number(size.0), number(size.1));
     encoder.set_color(png::ColorType::Rgb);
     encoder.set_compression(png::Compression::High);
-    if pictures.len() > 1 {
+    if screenshots.len() > 1 {
         encoder
-            .set_animated(number(pictures.len()), 0)
+            .set_animated(number(screenshots.len()), 0)
             .expect("some pictures");
         encoder.set_frame_delay(SHOWN, 1).expect("a moving picture");
     }
     let mut writer = encoder.write_header().expect("a header");
-    for picture in pictures {
+    for image in screenshots {
         writer
-            .write_image_data(picture.pixels.as_flattened())
+            .write_image_data(image.pixels.as_flattened())
             .expect("as many pixels as the header says");
     }
     writer.finish().expect("an end");
@@ -153,12 +148,12 @@ const DOTS: [(usize, usize); 8] = [
     (1, 3),
 ];
 
-struct Picture {
+struct Image {
     size: (usize, usize),
     pixels: Vec<Rgb>,
 }
 
-impl Picture {
+impl Image {
     fn fill(&mut self, at: (usize, usize), size: (usize, usize), colour: Rgb) {
         for y in at.1..at.1 + size.1 {
             self.pixels[y * self.size.0 + at.0..][..size.0].fill(colour);

@@ -335,7 +335,7 @@ fn normal() -> Vec<Key> {
         )
         .default(0),
         aliased(
-            aliases::HANDED_OVER,
+            aliases::ESCALATED,
             Integer,
             "Escalated records that nobody has claimed.",
         )

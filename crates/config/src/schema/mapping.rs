@@ -61,7 +61,7 @@ fn relation(relation: Relation) -> Key {
     } else {
         Table(keys)
     };
-    key(relation.word(), shape, roles::describe_relation(relation))
+    key(relation.as_str(), shape, roles::describe_relation(relation))
 }
 
 fn with_default(role: Key, kind: Kind) -> Key {

@@ -69,7 +69,12 @@ impl AcknowledgeDialog {
             return Out::none();
         };
         let context = &world.setup.context;
-        match acknowledgement::acknowledge(&self.subject, &self.form.words(), facts, context) {
+        match acknowledgement::acknowledge(
+            &self.subject,
+            &self.form.operator_input(),
+            facts,
+            context,
+        ) {
             Ok(checked) => Out::from(Effect::Acknowledge(Box::new(checked))).closing(),
             Err(refused) => {
                 self.form.is_accepted(Err(refused), context);

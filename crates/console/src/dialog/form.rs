@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use crate::keys::field::Field;
 use crate::ui::{Line, Role};
-use guard::plan::{Refused, Words, letters};
+use guard::plan::{OperatorInput, Refused, letters};
 use payments::policy::Context;
 
 /// The maximum length in characters of a reason or phrase (`LONGEST_REASON`) and of other fields (`SHORT`).
@@ -77,7 +77,7 @@ impl Form {
     }
 
     /// Returns the input. A field that is not shown counts as empty, even if it holds text.
-    pub fn words(&self) -> Words {
+    pub fn operator_input(&self) -> OperatorInput {
         let is_asked = |name| self.asked.iter().any(|(asked, _)| *asked == name);
         let text = |name| {
             if is_asked(name) {
@@ -86,7 +86,7 @@ impl Form {
                 String::new()
             }
         };
-        Words {
+        OperatorInput {
             reason: text(FieldName::Reason) + &text(FieldName::Remark),
             ticket: text(FieldName::Ticket),
             owner: text(FieldName::Owner),

@@ -153,7 +153,9 @@ impl Group {
             }
             (Command::Guard(GuardCommand::Again), _) => match &self.job {
                 Job::Finish { ids, .. } => {
-                    let open = ids.iter().filter(|id| world.picture.record(id).is_some());
+                    let open = ids
+                        .iter()
+                        .filter(|id| world.latest_poll.record(id).is_some());
                     Open::Group(open.cloned().collect()).into()
                 }
                 Job::Decide { id, .. } => Open::GroupApproval(id.clone()).into(),
@@ -233,7 +235,8 @@ impl Group {
                 TICKET,
             ]),
             (Phase::Reason, Job::Finish { .. }) => {
-                let verdict = SavedPlan::accepts_reason(&steps.form.words(), &context.policy);
+                let verdict =
+                    SavedPlan::accepts_reason(&steps.form.operator_input(), &context.policy);
                 if steps.form.is_accepted(verdict, context) {
                     steps.go(Phase::Phrase);
                 }
@@ -259,7 +262,7 @@ impl Group {
         if let Some(why) = world.why_not(Request::Resume, now) {
             return Err(Refused::new(why, "Nothing was sent."));
         }
-        let (words, context) = (steps.form.words(), &world.setup.context);
+        let (words, context) = (steps.form.operator_input(), &world.setup.context);
         match &self.job {
             Job::Finish {
                 plan: Some(plan), ..

@@ -43,7 +43,7 @@ impl LookUpRow {
     fn new(LookUpReport { id, result }: LookUpReport, world: &World) -> Self {
         let response = result.and_then(|(_, evidence)| match &evidence.outcome {
             LookupOutcome::Unreachable { why, .. } => {
-                Err(format!("{}: {why}", evidence.outcome.word()))
+                Err(format!("{}: {why}", evidence.outcome.as_str()))
             }
             LookupOutcome::Found { .. } | LookupOutcome::NotFound { .. } => Ok(evidence),
         });

@@ -33,14 +33,14 @@ pub struct Menu {
 
 impl Menu {
     fn requests(&self, world: &World) -> Vec<Request> {
-        let was_handed_back = |id| {
+        let was_retry_requested = |id| {
             world
                 .records
                 .get(id)
                 .is_some_and(|facts| !facts.resumes.is_empty())
         };
         let is_listed = |request: &Request| match &self.id {
-            Some(id) => *request != Request::Withdraw || was_handed_back(id),
+            Some(id) => *request != Request::Withdraw || was_retry_requested(id),
             None => matches!(request, Request::LookUp | Request::Resume),
         };
         Request::ALL.iter().copied().filter(is_listed).collect()
@@ -82,11 +82,11 @@ impl Menu {
         } else {
             let head =
                 Line::new(Role::Dim, "   MARKED  ").and(Role::Heading, world.marks.summary());
-            let changed = world.marks.changes(&world.picture).into_iter();
-            let changed = changed.map(|said| {
+            let changed = world.marks.changes(&world.latest_poll).into_iter();
+            let changed = changed.map(|message| {
                 Line::new(
                     Role::Caution,
-                    format!(" ! {said}. A plan reads every record again."),
+                    format!(" ! {message}. A plan reads every record again."),
                 )
             });
             (
@@ -133,7 +133,8 @@ impl Menu {
     }
 
     fn entries(&self, world: &World, now: Now) -> Vec<Line> {
-        let (mut lines, mut off, mut off_because, mut said) = (Vec::new(), Vec::new(), None, None);
+        let (mut lines, mut off, mut off_because, mut message) =
+            (Vec::new(), Vec::new(), None, None);
         for (place, request) in self.requests(world).into_iter().enumerate() {
             let key = label(Scope::Menu, Command::Ask(request));
             let title = match &self.id {
@@ -156,14 +157,14 @@ impl Menu {
                 }
                 (None, Ok(does)) => lines.push(line.then(format!("  {does}"))),
                 (None, Err(why)) => {
-                    let because = if said.as_ref() == Some(&why) {
+                    let because = if message.as_ref() == Some(&why) {
                         "same as above."
                     } else {
                         &why
                     };
                     lines.push(line.and(Role::Caution, "  not possible now"));
                     lines.push(Line::new(Role::Dim, format!("      because: {because}")));
-                    said = Some(why);
+                    message = Some(why);
                 }
             }
         }
@@ -216,7 +217,7 @@ fn marked(world: &World, mark: &Mark) -> Line {
         .map_or_else(|| "amount NOT KNOWN".to_owned(), ToString::to_string);
     let line =
         Line::plain(format!("   {}", mark.target.id)).and(Role::Heading, format!("  {money}"));
-    match mark.standing(&world.picture) {
+    match mark.standing(&world.latest_poll) {
         MarkState::Same => line,
         MarkState::Changed => line.and(Role::Caution, "  changed since marked"),
         MarkState::Gone => line.and(Role::Caution, "  no longer listed"),

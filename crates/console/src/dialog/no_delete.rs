@@ -103,7 +103,7 @@ fn lines(world: &World, on: Option<&RecordId>) -> Vec<Line> {
             "finish the payment from its last safe point",
         ),
         (Request::Note, "leave a note on the record"),
-        (Request::HandOver, "ask a colleague to take over"),
+        (Request::Escalate, "ask a colleague to take over"),
     ] {
         let key = label(Scope::NoDelete, Command::Ask(request));
         lines.push(

@@ -31,7 +31,7 @@ type Facts = Result<Box<RecordFacts>, Refused>;
 
 /// Identifies a retry request that was made: the record's newest one after `after`.
 #[derive(Debug, Clone, Copy)]
-pub struct HandedBack {
+pub struct RetryRequested {
     pub after: Option<ResumeId>,
 }
 
@@ -63,21 +63,21 @@ impl One {
     }
 
     /// The retry or decision that was left to the service, if the plan promised one and had this outcome.
-    pub fn handed_back(&self, outcome: &Outcome) -> Option<HandedBack> {
+    pub fn requested_retry(&self, outcome: &Outcome) -> Option<RetryRequested> {
         self.promises
             .iter()
             .find_map(|promise| match (promise, outcome) {
                 (
-                    PlanLine::HandedBack { newest } | PlanLine::Decided { newest, .. },
+                    PlanLine::RetryRequested { newest } | PlanLine::Decided { newest, .. },
                     Outcome::Done { .. },
-                ) => Some(HandedBack { after: *newest }),
+                ) => Some(RetryRequested { after: *newest }),
                 _ => None,
             })
     }
 
     /// Returns the record whose retry request the result page tracks.
     pub fn followed(&self) -> Option<&RecordId> {
-        self.handed_back(&self.finished.as_ref()?.outcome)
+        self.requested_retry(&self.finished.as_ref()?.outcome)
             .map(|_| &self.id)
     }
 
@@ -117,7 +117,7 @@ impl One {
             (PlanGoal::TakeBack, ..) => {
                 &[(FieldName::Remark, "Reason for withdrawing (optional):")]
             }
-            (_, Request::HandOver, _) => &[
+            (_, Request::Escalate, _) => &[
                 (
                     FieldName::Owner,
                     "Escalate to (leave empty to let anyone claim it):",
@@ -183,7 +183,7 @@ impl One {
                 GuardCommand::BreakGlass,
                 Some(plan),
             ) => plan
-                .may_break_glass(request, world.picture.db_now(now))
+                .may_break_glass(request, world.latest_poll.db_now(now))
                 .map(|()| PlanGoal::BreakGlass),
             (Second::Reading(can), GuardCommand::Approve, _) => {
                 can.yes.clone().map(|_| PlanGoal::Approve)
@@ -241,8 +241,8 @@ impl One {
     }
 
     fn accepts(&self, steps: &Steps, Context { policy, .. }: &Context) -> Result<(), Refused> {
-        let words = steps.form.words();
-        if self.way == PlanGoal::BreakGlass && !policy.ticket_pattern.accepts(words.incident.trim())
+        let input = steps.form.operator_input();
+        if self.way == PlanGoal::BreakGlass && !policy.ticket_pattern.accepts(input.incident.trim())
         {
             return Err(Refused::new(
                 "That is not a valid incident or ticket id.",
@@ -252,7 +252,7 @@ impl One {
         // Refusing or withdrawing a request has no plan, and so needs no reason.
         self.plan
             .iter()
-            .try_for_each(|plan| plan.accepts_reason(&words, policy))
+            .try_for_each(|plan| plan.accepts_reason(&input, policy))
     }
 
     /// Rereads the record. This is the last step before anything is sent.
@@ -337,25 +337,25 @@ impl One {
         context: &Context,
         now: Now,
     ) -> Result<Effect, Refused> {
-        let words = &steps.form.words();
+        let input = &steps.form.operator_input();
         let action = match (self.answers, self.plan.take()) {
             (Some(number), _) => {
-                let (action, promises) = second::answer(self.way, number, facts, words, context)?;
+                let (action, promises) = second::answer(self.way, number, facts, input, context)?;
                 self.promises = promises;
                 action
             }
             (None, None) => return Err(plan_again("There is no plan.")),
             (None, Some(plan)) if self.way == PlanGoal::Ask => {
-                self.promises = plan.questions(facts);
-                plan.ask(facts, words, context, now)?
+                self.promises = plan.request_effects(facts);
+                plan.ask(facts, input, context, now)?
             }
             (None, Some(plan)) if steps.request == Request::Withdraw => {
-                plan.take_back(facts, words, context, now)?
+                plan.take_back(facts, input, context, now)?
             }
             (None, Some(plan)) => {
                 return Ok(Effect::Act(
                     steps.run,
-                    Box::new(plan.arm(facts, words, context, now)?),
+                    Box::new(plan.arm(facts, input, context, now)?),
                 ));
             }
         };
@@ -364,14 +364,14 @@ impl One {
 
     pub(super) fn acted(&mut self, steps: &mut Steps, acted: Acted) -> Out {
         let unstored = acted.evidence.as_ref().filter(|one| one.id.is_none());
-        let said = |promise: &PlanLine| match (&acted.after, unstored, promise) {
+        let describe = |promise: &PlanLine| match (&acted.after, unstored, promise) {
             // In read-only mode a look-up is kept in memory. That is its normal end, and the database cannot confirm it.
             (_, Some(made), PlanLine::AskProvider { .. }) => {
-                let said = format!("{} at {}", made.outcome.word(), clock(made.started_at));
+                let describe = format!("{} at {}", made.outcome.as_str(), clock(made.started_at));
                 match made.outcome {
-                    LookupOutcome::Unreachable { .. } => ReadBack::NotKnown(said),
+                    LookupOutcome::Unreachable { .. } => ReadBack::NotKnown(describe),
                     LookupOutcome::Found { .. } | LookupOutcome::NotFound { .. } => {
-                        ReadBack::Yes(said)
+                        ReadBack::Yes(describe)
                     }
                 }
             }
@@ -386,7 +386,7 @@ impl One {
         let read_back = self
             .promises
             .iter()
-            .map(|promise| (promise.asked(), said(promise)))
+            .map(|promise| (promise.asked(), describe(promise)))
             .collect();
         steps.go(Phase::Result);
         Out::from(Effect::PollNow).and(

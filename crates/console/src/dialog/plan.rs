@@ -198,7 +198,7 @@ impl PlanDialog {
     fn read_back(&mut self, now: Now) -> Out {
         let run = self.steps.run;
         match self.unknown().map(|finished| finished.ask_log(run)) {
-            Some(Some(question)) => question.into(),
+            Some(Some(effect)) => effect.into(),
             Some(None) => Out::info(
                 "The audit log does not show the start of this action, so there is nothing \
                  to check. See tab 8.",
@@ -253,7 +253,7 @@ impl PlanDialog {
         // The database's clock keeps running while the snapshot is stale.
         let over = self
             .one()
-            .and_then(|one| one.second.over(world.picture.db_now(now)));
+            .and_then(|one| one.second.over(world.latest_poll.db_now(now)));
         let is_group_expired =
             self.steps.is_open() && self.group().is_some_and(|group| group.is_expired(now));
         if is_group_expired
@@ -274,7 +274,7 @@ impl PlanDialog {
     pub fn on_poll(&mut self, world: &World, now: Now) -> Out {
         let changed = self.open_plan().map(Plan::record).and_then(|planned| {
             let seen = world
-                .picture
+                .latest_poll
                 .record(&planned.id)
                 .filter(|seen| seen.version != planned.version)?;
             Some(format!(

@@ -57,7 +57,7 @@ impl Reader {
                 .0
                 .first()
                 .is_some_and(|span| span.role == Role::Heading);
-            if line.words().to_lowercase().contains(&wanted) {
+            if line.plain_text().to_lowercase().contains(&wanted) {
                 shown.extend(
                     heading
                         .take()
@@ -207,7 +207,7 @@ pub fn help(world: &World, here: &[Scope], screens: &[Name], commands: &[(&str, 
 }
 
 /// Builds the page that shows the SQL queries of a screen.
-pub fn sql(world: &World, screen: &str, questions: &[&str]) -> Reader {
+pub fn sql(world: &World, screen: &str, queries: &[&str]) -> Reader {
     let mut lines = vec![
         Line::new(
             Role::Dim,
@@ -215,13 +215,13 @@ pub fn sql(world: &World, screen: &str, questions: &[&str]) -> Reader {
         ),
         Line::empty(),
     ];
-    for question in questions {
+    for query in queries {
         let known = world.facts.iter().flat_map(|facts| facts.sql.iter());
-        let texts: Vec<_> = known.filter(|(name, _)| name.contains(question)).collect();
+        let texts: Vec<_> = known.filter(|(name, _)| name.contains(query)).collect();
         if texts.is_empty() {
             lines.push(Line::new(
                 Role::Unknown,
-                format!(" ? {question}: this query is not available with your mapping"),
+                format!(" ? {query}: this query is not available with your mapping"),
             ));
         }
         for (name, text) in texts {

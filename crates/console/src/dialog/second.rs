@@ -4,7 +4,7 @@
 //! facts before anything is sent.
 
 use guard::approval::{self, ApprovalAction, ApprovalProgress, ApprovalRequest, ApprovalState};
-use guard::plan::{Phrase, Refused, Words};
+use guard::plan::{OperatorInput, Phrase, Refused};
 use guard::plan_line::PlanLine;
 use guard::record_facts::RecordFacts;
 use payments::ids::ApprovalId;
@@ -144,14 +144,14 @@ fn looked_up(facts: &RecordFacts, context: &Context) -> String {
             format!(
                 "your look-up at {}: {}{stored}",
                 clock(own.started_at),
-                own.outcome.word()
+                own.outcome.as_str()
             )
         }
         Some(theirs) => format!(
             "none yet (press a, then l). The newest look-up is by {}, at {}: {}",
             theirs.operator,
             clock(theirs.started_at),
-            theirs.outcome.word()
+            theirs.outcome.as_str()
         ),
         None => "none yet (press a, then l)".to_owned(),
     }
@@ -163,7 +163,7 @@ pub(super) fn answer(
     way: PlanGoal,
     number: ApprovalId,
     facts: &RecordFacts,
-    words: &Words,
+    input: &OperatorInput,
     context: &Context,
 ) -> Result<(ApprovalAction, Vec<PlanLine>), Refused> {
     let Answering { request, .. } = reading(number, facts, context)?;
@@ -172,15 +172,15 @@ pub(super) fn answer(
     };
     let (consent, state) = match way {
         PlanGoal::Approve => (
-            approval::approve(&request, facts, words, context)?,
+            approval::approve(&request, facts, input, context)?,
             ApprovalState::Approved,
         ),
         PlanGoal::Refuse => (
-            approval::refuse(&request, &words.reason, context, facts.at)?,
+            approval::refuse(&request, &input.reason, context, facts.at)?,
             ApprovalState::Refused,
         ),
         PlanGoal::TakeBack => (
-            approval::withdraw(&request, &words.reason, context)?,
+            approval::withdraw(&request, &input.reason, context)?,
             ApprovalState::Withdrawn,
         ),
         PlanGoal::Act | PlanGoal::Ask | PlanGoal::BreakGlass => {

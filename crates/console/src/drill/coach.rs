@@ -37,9 +37,9 @@ pub fn hint(world: &World, place: &Place, now: Now) -> Option<String> {
 }
 
 fn about_record(world: &World, id: &RecordId, now: Now) -> &'static str {
-    let hand_backs = &world.hand_backs;
-    if hand_backs.is_expected(id)
-        || hand_backs
+    let retry_requests = &world.retry_requests;
+    if retry_requests.is_expected(id)
+        || retry_requests
             .get(id)
             .is_some_and(|seen| seen.request.state.is_open())
     {
@@ -55,7 +55,7 @@ fn about_record(world: &World, id: &RecordId, now: Now) -> &'static str {
         Some(Step::FinishAsFailed { .. }) => {
             "The provider declined it. Press a, then r, to mark it as failed."
         }
-        Some(Step::HandBack | Step::FinishAsNotCharged | Step::FinishAsReversed { .. }) => {
+        Some(Step::LetRetry | Step::FinishAsNotCharged | Step::FinishAsReversed { .. }) => {
             "Press a, then r, to request approval. Approve it with :second."
         }
         Some(Step::Wait { .. }) => {

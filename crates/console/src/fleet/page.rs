@@ -20,14 +20,14 @@ use monitor::store_error::UNREACHABLE;
 use payments::time::{Now, clock};
 
 const COLUMNS: &[Column] = &[
-    Column::words("DATABASE", 8, 0).up_to(32),
-    Column::words("KIND", 4, 1).up_to(9),
-    Column::words("DATA", 8, 0).up_to(16),
-    Column::words("STATUS", 30, 1).up_to(160),
+    Column::text("DATABASE", 8, 0).up_to(32),
+    Column::text("KIND", 4, 1).up_to(9),
+    Column::text("DATA", 8, 0).up_to(16),
+    Column::text("STATUS", 30, 1).up_to(160),
 ];
 
 /// The current state of a database. A stale snapshot counts as not known.
-struct Seen<'w> {
+struct ObservedDatabase<'w> {
     world: &'w World,
     assessment: Option<&'w Assessment>,
     causes: &'w [Group],
@@ -40,7 +40,7 @@ fn assess(world: &World, now: Now) -> Option<&Assessment> {
         .map(|(_, assessment)| assessment)
 }
 
-impl<'w> Seen<'w> {
+impl<'w> ObservedDatabase<'w> {
     fn new(world: &'w World, now: Now) -> Self {
         let assessment = assess(world, now);
         Self {
@@ -65,10 +65,10 @@ impl<'w> Seen<'w> {
     fn cells(&self, now: Now) -> Vec<Span> {
         let (world, part) = (self.world, self.status());
         let failed = world
-            .picture
+            .latest_poll
             .errors
             .back()
-            .filter(|_| world.picture.failures() > 0);
+            .filter(|_| world.latest_poll.failures() > 0);
         let what = match (&self.assessment, failed) {
             (Some(all), _) => match all.shown().as_slice() {
                 [] => all.all_clear.clone(),
@@ -78,7 +78,7 @@ impl<'w> Seen<'w> {
                 }
             },
             (None, Some(failed)) => format!("NOT KNOWN: {}", failed.why).replace(UNREACHABLE, ""),
-            (None, None) => format!("NOT KNOWN. Last seen: {}", world.picture.as_of()),
+            (None, None) => format!("NOT KNOWN. Last seen: {}", world.latest_poll.as_of()),
         };
         let (role, kind, (age, age_role)) = (
             level_role(part.level()),
@@ -104,8 +104,8 @@ impl<'w> Seen<'w> {
     }
 }
 
-fn head(all: &[Seen<'_>]) -> Vec<Line> {
-    let parts: Vec<DatabaseStatus<'_>> = all.iter().map(Seen::status).collect();
+fn head(all: &[ObservedDatabase<'_>]) -> Vec<Line> {
+    let parts: Vec<DatabaseStatus<'_>> = all.iter().map(ObservedDatabase::status).collect();
     let (level, sentence) = combined::sentence(&parts);
     let badge = Line::plain(" ").and(
         level_role(level).badge(),
@@ -123,11 +123,11 @@ fn head(all: &[Seen<'_>]) -> Vec<Line> {
 
 /// Returns the page as text, for copying.
 pub fn text(consoles: &[Model], now: Now) -> String {
-    let all: Vec<Seen<'_>> = consoles
+    let all: Vec<ObservedDatabase<'_>> = consoles
         .iter()
-        .map(|console| Seen::new(&console.world, now))
+        .map(|console| ObservedDatabase::new(&console.world, now))
         .collect();
-    let row = |one: &Seen<'_>| {
+    let row = |one: &ObservedDatabase<'_>| {
         one.cells(now)
             .into_iter()
             .fold(Line::empty(), |line, cell| line.then(cell.text).then("  "))
@@ -136,9 +136,9 @@ pub fn text(consoles: &[Model], now: Now) -> String {
 }
 
 pub fn view(consoles: &[Model], at: usize, frame: &mut Frame<'_>, now: Now) {
-    let all: Vec<Seen<'_>> = consoles
+    let all: Vec<ObservedDatabase<'_>> = consoles
         .iter()
-        .map(|console| Seen::new(&console.world, now))
+        .map(|console| ObservedDatabase::new(&console.world, now))
         .collect();
     let Some(setup) = all.get(at).map(|one| &one.world.setup) else {
         return;

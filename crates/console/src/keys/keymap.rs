@@ -168,7 +168,7 @@ pub fn footer(scopes: &[Scope], works: impl Fn(Command) -> bool) -> Vec<Hint> {
     let mut hints: Vec<Hint> = Vec::new();
     for (_, hint) in ranked {
         // A key that is bound in two scopes is shown once.
-        if !hints.iter().any(|said| said.key == hint.key) {
+        if !hints.iter().any(|listed| listed.key == hint.key) {
             hints.push(hint);
         }
     }

@@ -34,7 +34,7 @@ use others::Others;
 const MOST_RECORDS: usize = 25;
 
 #[derive(Debug, Default)]
-pub struct State {
+pub struct AnswerScreenState {
     /// The search text, if the record was found through a search.
     asked: Option<String>,
     /// The case of the record that is open.
@@ -49,7 +49,7 @@ pub struct State {
     others: Option<Others>,
 }
 
-impl State {
+impl AnswerScreenState {
     /// Resets the page for a record that was opened.
     pub fn open(&mut self, id: &RecordId, asked: Option<String>) {
         let answered = self.answered.take().filter(|answered| answered.id == *id);
@@ -207,7 +207,7 @@ impl State {
             (TicketCommand::Refunds, Some(others), _) => others.refunds(&answered.id, now),
             (TicketCommand::Others | TicketCommand::Refunds, before, Some(cause)) => {
                 let others = Others::after(before.as_ref(), cause, world.db_now(now));
-                self.others.insert(others).question().into()
+                self.others.insert(others).query().into()
             }
             (TicketCommand::Others | TicketCommand::Refunds, _, None) => Out::info(
                 "No cause was identified, so similar cases cannot be searched for.",

@@ -9,13 +9,13 @@
 
 use ratatui::layout::Rect;
 
-use crate::handed;
 use crate::keys::keymap::Motion;
 use crate::keys::keymap::RowCommand;
 use crate::list::Cursor;
 use crate::list::{ListState, Reading};
 use crate::out::{Open, Out};
 use crate::place::{Focus, ScreenId};
+use crate::retry_text;
 use crate::sheet::Sheet;
 use crate::tab::{Name, Screen};
 use crate::ui::layout::{bottom, top};
@@ -27,7 +27,7 @@ use crate::world::World;
 use monitor::approvals::waiting;
 use monitor::snapshot::Snapshot;
 use payments::ids::{ApprovalId, LogId, RecordId};
-use payments::time::{Now, age, words};
+use payments::time::{Now, age, format_duration};
 
 mod asked;
 mod entries;
@@ -37,7 +37,7 @@ const NAME: Name = Name {
     titles: ["Log", "Log"],
     word: "audit",
     says: "Log: approval requests, and who did or tried what",
-    questions: &[
+    queries: &[
         "get_approvals",
         "get_requests",
         "get_log",
@@ -56,12 +56,12 @@ pub enum Row {
 
 /// Requests, entries and the cursor.
 #[derive(Debug, Clone, Default)]
-pub struct State {
+pub struct AuditScreenState {
     /// Requests first, then entries.
     pub list: ListState<Row>,
 }
 
-impl Screen for State {
+impl Screen for AuditScreenState {
     fn name(&self) -> Name {
         NAME
     }
@@ -150,9 +150,9 @@ impl Screen for State {
             Line::plain(
                 " Audit log: append-only, newest first. Times are from the database's clock.",
             ),
-            handed_over(world, snapshot, now),
+            escalated(world, snapshot, now),
         ];
-        lines.extend(handed::list_lines(world, now));
+        lines.extend(retry_text::list_lines(world, now));
         if let Some(why) = snapshot.approvals.unanswered() {
             lines.push(not_known("pending approval requests", why));
         }
@@ -207,14 +207,14 @@ impl Screen for State {
             let selected = at.and_then(|at| at.checked_sub(requests.len()));
             rows::draw(canvas, second, entries::COLUMNS, (&log, selected), entry);
         }
-        let said = match state.cursor() {
+        let message = match state.cursor() {
             Some(Row::Asked(number)) => asked::request(world, *number).map(asked::detail_lines),
             Some(Row::Logged(id)) => entries::entry(world, *id).map(entries::detail_lines),
             None => None,
         };
-        if let Some(said) = said {
+        if let Some(message) = message {
             let mut lines = vec![Line::empty()];
-            lines.extend(wrapped(&said, usize::from(detail.width), canvas));
+            lines.extend(wrapped(&message, usize::from(detail.width), canvas));
             canvas.lines(detail, &lines);
         }
     }
@@ -233,17 +233,17 @@ fn room_for(requests: usize, height: u16, form: Form) -> u16 {
     wanted.min((height / 2).max(4))
 }
 
-fn handed_over(world: &World, snapshot: &Snapshot, now: Now) -> Line {
-    match snapshot.handed_over.value() {
+fn escalated(world: &World, snapshot: &Snapshot, now: Now) -> Line {
+    match snapshot.escalated.value() {
         None => not_known(
             "what was escalated",
-            snapshot.handed_over.why_not().unwrap_or_default(),
+            snapshot.escalated.why_not().unwrap_or_default(),
         ),
         Some(list) if list.is_empty() => Line::new(Role::Dim, " No escalation is waiting."),
         Some(list) => {
             let oldest = list.iter().map(|h| h.at).min();
             let oldest = oldest.map_or_else(String::new, |at| {
-                format!(", oldest {}", words(age(at, world.db_now(now))))
+                format!(", oldest {}", format_duration(age(at, world.db_now(now))))
             });
             let first = list.first().map_or_else(String::new, |h| {
                 let owner = h

@@ -21,14 +21,14 @@ use payments::answer::Answer;
 use payments::ids::{Key, RecordId, Scope};
 use payments::rates::Origin;
 use payments::rule::{Breach, RuleReport};
-use payments::time::{Now, Seconds, age, since, words};
+use payments::time::{Now, Seconds, age, format_duration, since};
 
 const NAME: Name = Name {
     id: ScreenId::CONFLICTS,
     titles: ["Conflicts", "409/422"],
     word: "conflicts",
     says: "Conflicts: 409 (key in use) and 422 (key reused with other content)",
-    questions: &["get_offenders", "get_rates"],
+    queries: &["get_offenders", "get_rates"],
 };
 
 /// The rule that an honest retry is never refused; its file is in `queries/*/rules`.
@@ -38,7 +38,7 @@ const HONEST_RETRY: &str = "I15";
 pub type Id = (Scope, String, Option<Key>);
 
 #[derive(Debug, Clone, Default)]
-pub struct State {
+pub struct ConflictsScreenState {
     pub list: ListState<Id>,
 }
 
@@ -52,15 +52,15 @@ fn id_of(offender: &Offender) -> Id {
 
 const COLUMNS: &[Column] = &[
     Column::ids("SCOPE", 8, 1).up_to(18),
-    Column::words("ROUTE", 14, 4).up_to(22),
+    Column::text("ROUTE", 14, 4).up_to(22),
     Column::ids("KEY", 12, 0).up_to(24),
     Column::numbers("409", 4, 1),
     Column::numbers("422", 4, 1),
-    Column::words("LAST", 7, 3),
-    Column::words("LIKELY", 32, 2),
+    Column::text("LAST", 7, 3),
+    Column::text("LIKELY", 32, 2),
 ];
 
-impl Screen for State {
+impl Screen for ConflictsScreenState {
     fn name(&self) -> Name {
         NAME
     }
@@ -238,7 +238,7 @@ fn cells(world: &World, offender: &Offender, now: Now) -> Vec<Span> {
     });
     let stuck = record
         .as_ref()
-        .is_some_and(|id| world.picture.record(id).is_some());
+        .is_some_and(|id| world.latest_poll.record(id).is_some());
     let ours = world.snapshot().is_some_and(|snapshot| {
         ours(snapshot).any(|breach| {
             let named = breach.scope.as_ref() == Some(&offender.scope);
@@ -255,7 +255,7 @@ fn cells(world: &World, offender: &Offender, now: Now) -> Vec<Span> {
         (0, _, false) => ("  ", Role::Normal, "normal retries"),
     };
     let last = match world.zone {
-        TimeFormat::Ages => words(age(offender.last_at, world.db_now(now))),
+        TimeFormat::Ages => format_duration(age(offender.last_at, world.db_now(now))),
         TimeFormat::Utc => since(offender.last_at, world.db_now(now)),
     };
     vec![

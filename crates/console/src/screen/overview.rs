@@ -25,7 +25,7 @@ use crate::ui::layout::{inset, left, top};
 use crate::ui::widgets::table;
 use crate::ui::{Canvas, Line, Role};
 use crate::world::World;
-use crate::world::picture::Freshness;
+use crate::world::latest_poll::Freshness;
 use axis::Axis;
 use monitor::alarm::Level;
 use payments::query::Window;
@@ -42,7 +42,7 @@ const NAME: Name = Name {
     titles: ["Overview", "Overview"],
     word: "overview",
     says: "Overview: what is wrong, since when, why, and what to do",
-    questions: &[
+    queries: &[
         "get_pulse",
         "get_rates",
         "get_providers",
@@ -70,7 +70,7 @@ struct Row {
 }
 
 #[derive(Debug, Clone, Default)]
-pub struct State {
+pub struct OverviewScreenState {
     pub list: ListState<Item>,
 }
 
@@ -79,7 +79,7 @@ const WIDE: u16 = 100;
 /// The width of the signals table.
 const SIGNALS: u16 = 50;
 
-impl Screen for State {
+impl Screen for OverviewScreenState {
     fn name(&self) -> Name {
         NAME
     }
@@ -157,14 +157,14 @@ impl Screen for State {
     }
 }
 
-impl State {
+impl OverviewScreenState {
     /// Draws the summary and returns its height. If it does not fit, it drops its empty rows and
     /// then scrolls with the cursor.
     fn story(&self, mut rows: Vec<Row>, canvas: &mut Canvas<'_>, area: Rect) -> u16 {
         let is_on = |row: &Row| row.item.is_some() && row.item.as_ref() == self.list.cursor();
         let room = usize::from(area.height);
         if rows.len() > room {
-            rows.retain(|row| !row.line.words().is_empty());
+            rows.retain(|row| !row.line.plain_text().is_empty());
         }
         if rows.len() > room && self.list.position() > Some(0) {
             let below = rows
@@ -219,7 +219,7 @@ pub fn sentence(world: &World, now: Now) -> String {
     let rows = story::rows(world, usize::MAX, now);
     let words: Vec<String> = rows
         .iter()
-        .map(|row| row.line.words().trim().to_owned())
+        .map(|row| row.line.plain_text().trim().to_owned())
         .filter(|row| !row.is_empty())
         .collect();
     words.join("\n")

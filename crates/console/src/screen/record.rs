@@ -11,10 +11,10 @@
 use ratatui::layout::Rect;
 
 use crate::decision;
-use crate::handed;
 use crate::keys::keymap::RowCommand;
 use crate::list::moved;
 use crate::out::{Go, Out};
+use crate::retry_text;
 use crate::ui::widgets::panel::{last_row, scrolled};
 use crate::ui::widgets::rows::not_known;
 use crate::ui::{Canvas, Line, Role};
@@ -45,7 +45,7 @@ pub enum Shown {
 
 /// The scroll position and the selected view.
 #[derive(Debug, Clone, Default)]
-pub struct State {
+pub struct RecordScreenState {
     pub from: usize,
     pub shown: Shown,
 }
@@ -59,7 +59,7 @@ pub struct Page<'a> {
     pub now: Now,
 }
 
-impl State {
+impl RecordScreenState {
     pub fn on_command(&mut self, page: Page<'_>, command: RowCommand) -> Option<Out> {
         let (width, height) = page.world.size;
         match command {
@@ -119,7 +119,7 @@ impl State {
             return lines;
         }
         lines.extend(facts::short_lines(world, id, answer, width, now));
-        lines.extend(handed::came_of_lines(world, id, width.min(100), now));
+        lines.extend(retry_text::came_of_lines(world, id, width.min(100), now));
         lines.push(Line::empty());
         let drawing = sequence::lines(world, id, width).filter(|_| self.shown == Shown::Drawing);
         lines.extend(drawing.unwrap_or_else(|| story::timeline_lines(world, id)));
@@ -154,7 +154,7 @@ fn head_lines(world: &World, id: &RecordId, now: Now) -> Vec<Line> {
         return lines;
     };
     let mut lines = summary::head(world, record, now);
-    lines.extend(handed::state_lines(world, id, now));
+    lines.extend(retry_text::state_lines(world, id, now));
     lines.extend(next_lines(world, id, now));
     let is_left_to_service = decision::newest(world, id).is_some_and(|decision| {
         decision.waits_for_service() || decision.state == ResumeState::Expired

@@ -56,7 +56,7 @@ const STUCK: Name = Name {
     titles: ["Stuck", "Stuck"],
     word: "stuck",
     says: "Stuck: idempotency records that block customers' retries",
-    questions: &["get_stuck"],
+    queries: &["get_stuck"],
 };
 
 const UNKNOWN: Name = Name {
@@ -64,7 +64,7 @@ const UNKNOWN: Name = Name {
     titles: ["Unknown", "Unkn"],
     word: "unknown",
     says: "Unknown: payments with unknown outcome, which may have been charged",
-    questions: &["get_unknown"],
+    queries: &["get_unknown"],
 };
 
 /// The records that a list shows.
@@ -77,7 +77,7 @@ pub enum Which {
 
 /// State of one list.
 #[derive(Debug, Clone, Default)]
-pub struct State {
+pub struct RecordsScreenState {
     pub which: Which,
     pub list: ListState<RecordId>,
     /// The filter that rows must match.
@@ -89,7 +89,7 @@ pub struct State {
     pub cause: Option<String>,
 }
 
-impl State {
+impl RecordsScreenState {
     pub fn unknown() -> Self {
         Self {
             which: Which::Unknown,
@@ -134,7 +134,7 @@ impl State {
     }
 }
 
-impl Screen for State {
+impl Screen for RecordsScreenState {
     fn name(&self) -> Name {
         if self.which == Which::Stuck {
             STUCK
@@ -290,7 +290,7 @@ impl Screen for State {
     }
 }
 
-impl State {
+impl RecordsScreenState {
     /// Draws the rows, with a preview of the selected record beside or below them.
     fn rows(&self, world: &World, canvas: &mut Canvas<'_>, area: Rect, now: Now) {
         let room = canvas.room();
@@ -363,7 +363,7 @@ impl State {
                 state.to_lowercase()
             )),
             Some(p) if p.count.least() == 0 => match snapshot.warnings.first() {
-                Some(doubt) => Line::new(Role::Unknown, format!(" ? {}", doubt.what)),
+                Some(warning) => Line::new(Role::Unknown, format!(" ? {}", warning.what)),
                 None => Line::new(
                     Role::Good,
                     format!("ok   No payments {}.", state.to_lowercase()),
@@ -438,7 +438,7 @@ impl State {
         Line::new(Role::Dim, " Filter: ")
             .then(filter)
             .and(Role::Dim, "   Sort: ")
-            .then(format!("{} {arrow}", self.sort.word()))
+            .then(format!("{} {arrow}", self.sort.as_str()))
             .and(
                 Role::Dim,
                 format!("   {shown} of {total}{page}, rows stay in place"),

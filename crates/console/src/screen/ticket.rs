@@ -3,7 +3,7 @@
 use monitor::store_error::StoreError;
 use ratatui::layout::Rect;
 
-use crate::effect::{Effect, Question, TicketWish};
+use crate::effect::{Effect, SearchNumber, TicketWish};
 use crate::keys::keymap::RowCommand;
 use crate::list::{Cursor, ListState, Reading};
 use crate::out::{Open, Out};
@@ -29,7 +29,7 @@ const NAME: Name = Name {
     titles: ["Ticket", "Ticket"],
     word: "ticket",
     says: "Ticket: whether a customer was charged twice, and what to reply",
-    questions: &["get_find", "get_find_paid", "get_case"],
+    queries: &["get_find", "get_find_paid", "get_case"],
 };
 
 /// The progress of the search.
@@ -44,27 +44,27 @@ enum Finding {
 }
 
 #[derive(Debug, Clone, Default)]
-pub struct State {
+pub struct TicketScreenState {
     /// The text of the box with its cursor, while somebody types.
     pub typed: Option<String>,
     /// The search text, as it was typed.
     pub asked: String,
-    question: Question,
+    search_number: SearchNumber,
     finding: Finding,
     /// The words of the search text that have not been tried yet. Any of them may be an id.
     terms: SearchTerms,
     list: ListState<RecordId>,
 }
 
-impl State {
+impl TicketScreenState {
     pub fn ask(&mut self, text: &str, at: Instant) -> Out {
-        let (question, terms) = (
-            Question(self.question.0.saturating_add(1)),
+        let (search_number, terms) = (
+            SearchNumber(self.search_number.0.saturating_add(1)),
             SearchTerms::from_text(text, at),
         );
         *self = Self {
             asked: text.to_owned(),
-            question,
+            search_number,
             terms,
             ..Self::default()
         };
@@ -73,11 +73,11 @@ impl State {
 
     pub fn on_found(
         &mut self,
-        question: Question,
+        search_number: SearchNumber,
         found: Result<Vec<Candidate>, StoreError>,
     ) -> Out {
         match (&self.finding, found) {
-            _ if question != self.question => {}
+            _ if search_number != self.search_number => {}
             (Finding::Asked(before), Ok(found)) => {
                 let all = [before.clone(), self.terms.check(found)].concat();
                 return self.look_on(all);
@@ -97,7 +97,7 @@ impl State {
     fn look_on(&mut self, found: Vec<Candidate>) -> Out {
         if let Some(term) = self.terms.next(found.len()) {
             self.finding = Finding::Asked(found);
-            return Effect::Ticket(TicketWish::Find(self.question, term)).into();
+            return Effect::Ticket(TicketWish::Find(self.search_number, term)).into();
         }
         if let Some(gap) = self.terms.gap().filter(|_| found.is_empty()) {
             self.finding = Finding::Failed(gap);
@@ -133,16 +133,16 @@ pub fn direct(candidates: &[Candidate]) -> Option<&RecordId> {
 }
 
 const COLUMNS: &[Column] = &[
-    Column::words("MATCHED", 14, 0).up_to(30),
+    Column::text("MATCHED", 14, 0).up_to(30),
     Column::ids("SCOPE", 8, 0).up_to(18),
     Column::ids("ORDER", 10, 0).up_to(24),
     Column::numbers("AMOUNT", 12, 0).up_to(18),
-    Column::words("WHEN (UTC)", 17, 1),
+    Column::text("WHEN (UTC)", 17, 1),
     Column::ids("KEY", 10, 3).up_to(24),
     Column::ids("PAYMENT", 8, 4).up_to(20),
 ];
 
-impl Screen for State {
+impl Screen for TicketScreenState {
     fn name(&self) -> Name {
         NAME
     }
@@ -189,12 +189,13 @@ impl Screen for State {
                 lines.push(Line::plain(
                     "   The customer may still have been charged, so do not promise anything.",
                 ));
-                let doubts = world
+                let warnings = world
                     .snapshot()
                     .into_iter()
                     .flat_map(|snapshot| &snapshot.warnings);
                 lines.extend(
-                    doubts.map(|doubt| Line::new(Role::Unknown, format!(" ? {}", doubt.what))),
+                    warnings
+                        .map(|warning| Line::new(Role::Unknown, format!(" ? {}", warning.what))),
                 );
             }
             Finding::Found(found) => {
@@ -276,7 +277,11 @@ fn scopes_line(found: &[Candidate]) -> Option<Line> {
     })
 }
 
-fn box_lines(State { typed, asked, .. }: &State, width: u16, canvas: &Canvas<'_>) -> Vec<Line> {
+fn box_lines(
+    TicketScreenState { typed, asked, .. }: &TicketScreenState,
+    width: u16,
+    canvas: &Canvas<'_>,
+) -> Vec<Line> {
     let Some(typed) = typed else {
         let shown = if asked.is_empty() {
             "(nothing yet)"

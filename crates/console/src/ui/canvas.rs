@@ -75,7 +75,7 @@ impl<'a> Canvas<'a> {
         }
         let mut x = area.x;
         for span in &line.0 {
-            x = self.words(
+            x = self.draw_text(
                 Rect {
                     x,
                     width: area.right().saturating_sub(x),
@@ -87,7 +87,7 @@ impl<'a> Canvas<'a> {
         }
     }
 
-    fn words(&mut self, area: Rect, text: &str, role: Role) -> u16 {
+    fn draw_text(&mut self, area: Rect, text: &str, role: Role) -> u16 {
         let style = self.style(role);
         let safe = safe_text_in(text, self.charset());
         let mut x = area.x;

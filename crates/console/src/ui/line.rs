@@ -62,7 +62,7 @@ impl Line {
             .sum()
     }
 
-    pub fn words(&self) -> String {
+    pub fn plain_text(&self) -> String {
         self.0.iter().map(|s| s.text.as_str()).collect()
     }
 
@@ -70,7 +70,7 @@ impl Line {
     pub fn text(lines: &[Self]) -> String {
         lines
             .iter()
-            .map(|line| safe_text_in(&line.words(), Charset::Unicode).into_owned())
+            .map(|line| safe_text_in(&line.plain_text(), Charset::Unicode).into_owned())
             .collect::<Vec<_>>()
             .join("\n")
     }
@@ -157,7 +157,7 @@ mod tests {
         let line =
             Line::new(Role::Critical, "!! CRITICAL ").then("12 payments may have taken money");
         let rows = line.wrap(20, 3, Charset::Unicode);
-        let words: Vec<_> = rows.iter().map(Line::words).collect();
+        let words: Vec<_> = rows.iter().map(Line::plain_text).collect();
         assert_eq!(
             words,
             ["!! CRITICAL 12 ", "   payments may have ", "   taken money"]

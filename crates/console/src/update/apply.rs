@@ -26,7 +26,7 @@ use payments::time::Now;
 /// Places kept in history.
 const HISTORY: usize = 50;
 /// The maximum number of characters in the find box, which is enough for a customer's message.
-const LONGEST_QUESTION: usize = 1_000;
+const LONGEST_SEARCH_TEXT: usize = 1_000;
 const NO_DELETE: &str =
     "Deleting is not possible here. Nothing was sent. Press Del again to see why.";
 
@@ -100,7 +100,7 @@ impl Model {
                 Out::none()
             }
             Go::To(place)
-                if self.world.setup.team.seat == Seat::Support && !place.takes_question() =>
+                if self.world.setup.team.seat == Seat::Support && !place.takes_search_text() =>
             {
                 Out::none()
             }
@@ -214,7 +214,10 @@ impl Model {
             // shown opens the card.
             Open::NoDelete
                 if self.delete_presses > 0
-                    && self.notice.take_if(|said| said.text == NO_DELETE).is_none() =>
+                    && self
+                        .notice
+                        .take_if(|shown| shown.text == NO_DELETE)
+                        .is_none() =>
             {
                 self.delete_presses = self.delete_presses.saturating_add(1);
                 return Out::info(NO_DELETE, now);
@@ -279,7 +282,7 @@ impl Model {
     fn new_steps(&mut self, request: Request, start: Start) -> Steps {
         // Remove the "Nothing was sent" notice, which would be misleading below the next plan.
         self.notice
-            .take_if(|said| said.text.starts_with("Cancelled"));
+            .take_if(|shown| shown.text.starts_with("Cancelled"));
         Steps::new(self.last_run.advance(), request, start, &self.last_ticket)
     }
 
@@ -314,7 +317,7 @@ impl Model {
     pub(crate) fn open_find_box(&mut self) {
         self.set_line(Some(LineInput {
             typing: Typing::Find,
-            field: Field::new(LONGEST_QUESTION),
+            field: Field::new(LONGEST_SEARCH_TEXT),
         }));
     }
 }

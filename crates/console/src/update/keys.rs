@@ -117,7 +117,7 @@ fn on_screen(model: &mut Model, asked: RowCommand, now: Now) -> Option<Out> {
 
 /// Handles the row commands that the screen did not handle.
 fn rows(model: &mut Model, asked: RowCommand, now: Now) -> Out {
-    let said = match asked {
+    let message = match asked {
         RowCommand::Back => return back(model, now),
         RowCommand::LookUp if let Some(id) = model.target() => {
             return Open::Plan(Request::LookUp, id, Start::AtOnce).into();
@@ -142,7 +142,7 @@ fn rows(model: &mut Model, asked: RowCommand, now: Now) -> Out {
             return Out::none();
         }
     };
-    Out::info(said, now)
+    Out::info(message, now)
 }
 
 /// Esc: a record closes to where it was opened from; at the top level nothing happens.
@@ -218,7 +218,7 @@ fn app(model: &mut Model, asked: AppCommand, now: Now) -> Out {
         AppCommand::Quit | AppCommand::Interrupt => Effect::Quit.into(),
         AppCommand::Help => command::run(model, "help", now),
         AppCommand::CommandLine => line::open(model, Typing::Command(0), ""),
-        AppCommand::Filter if model.place.takes_question() => Open::FindBox.into(),
+        AppCommand::Filter if model.place.takes_search_text() => Open::FindBox.into(),
         AppCommand::Filter => match model
             .screens
             .list(model.place.screen())
@@ -236,24 +236,24 @@ fn app(model: &mut Model, asked: AppCommand, now: Now) -> Out {
             Out::from(Effect::PollNow).and(model.read_case())
         }
         AppCommand::Pause => {
-            model.world.picture.toggle_pause(now);
-            let paused = model.world.picture.is_paused().then_some(
+            model.world.latest_poll.toggle_pause(now);
+            let paused = model.world.latest_poll.is_paused().then_some(
                 "The display is paused and actions are off. Press p to return to live data.",
             );
             model
                 .sync(Reading::Yes)
                 .or(paused)
-                .map_or_else(Out::none, |said| Out::info(said, now))
+                .map_or_else(Out::none, |message| Out::info(message, now))
         }
         AppCommand::Copy => copied(model, now).map_or_else(
             || Out::info("There is nothing to copy yet.", now),
             |text| Effect::Copy(text).into(),
         ),
         AppCommand::Sql => {
-            let (title, questions): (_, &[&str]) =
+            let (title, queries): (_, &[&str]) =
                 match (&model.place, model.screens.get(model.place.screen())) {
                     (Place::Screen(_), Some(screen)) => {
-                        (screen.name().titles[0], screen.name().questions)
+                        (screen.name().titles[0], screen.name().queries)
                     }
                     (Place::Ticket(..), _) => ("the answer", &["get_case", "get_evidence"]),
                     _ => (
@@ -261,7 +261,7 @@ fn app(model: &mut Model, asked: AppCommand, now: Now) -> Out {
                         &["get_record", "get_evidence", "get_timeline"],
                     ),
                 };
-            model.read(reader::sql(&model.world, title, questions))
+            model.read(reader::sql(&model.world, title, queries))
         }
         AppCommand::TimeFormat => {
             model.world.zone = model.world.zone.other();
@@ -320,6 +320,6 @@ fn copied(
         Place::Screen(id) => screens
             .get(*id)?
             .copied(world)
-            .or_else(|| (!place.takes_question()).then(sentence)),
+            .or_else(|| (!place.takes_search_text()).then(sentence)),
     }
 }

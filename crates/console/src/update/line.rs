@@ -31,7 +31,7 @@ pub(super) fn edit(model: &mut Model, change: impl FnOnce(&mut Field)) {
 }
 
 pub(super) fn paste(model: &mut Model, text: &str, now: Now) -> Out {
-    let opens_box = model.is_browsing() && model.place.takes_question();
+    let opens_box = model.is_browsing() && model.place.takes_search_text();
     let effects = if opens_box {
         model.apply(Open::FindBox.into(), now)
     } else {

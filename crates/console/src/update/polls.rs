@@ -7,7 +7,7 @@ use crate::msg::Polled;
 use crate::notice::Notice;
 use crate::out::Out;
 use crate::ui::Role;
-use crate::world::picture::{Freshness, PollAccepted};
+use crate::world::latest_poll::{Freshness, PollAccepted};
 use monitor::approvals;
 use monitor::snapshot::Signal;
 use payments::ids::RecordId;
@@ -30,7 +30,7 @@ pub fn take(
     let snapshot = match result {
         Ok(snapshot) => snapshot,
         Err(error) => {
-            world.picture.fail(generation, error, next_try, now);
+            world.latest_poll.fail(generation, error, next_try, now);
             model.in_plan(|plan, world| plan.expire(world, now));
             return Out::none();
         }
@@ -49,28 +49,28 @@ pub fn take(
     let answered = world
         .snapshot()
         .and_then(|before| approvals::news(before, &snapshot, &world.setup.context));
-    let hand_backs = snapshot.resumes.clone();
-    if world.picture.take(generation, snapshot, now) != PollAccepted::Shown {
+    let retry_requests = snapshot.resumes.clone();
+    if world.latest_poll.take(generation, snapshot, now) != PollAccepted::Shown {
         return Out::none();
     }
     world
-        .hand_backs
-        .listed(&hand_backs, &world.setup.context.operator);
+        .retry_requests
+        .listed(&retry_requests, &world.setup.context.operator);
     if let Some(drill) = &mut model.drill {
         drill.on_poll(world, now);
     }
     if model.dialog.is_none() && model.place.record().is_none() {
         model.world.forget_ended(now);
     }
-    let said = model
+    let message = model
         .sync(Reading::Yes)
         .or(is_back.then_some("The database is reachable again, and the data is current."));
-    let said = answered
+    let message = answered
         .map(|news| Notice::caution(news, now))
-        .or(said.map(|said| Notice::info(said, now)));
+        .or(message.map(|message| Notice::info(message, now)));
     let (plan, news) = (
         model.in_plan(|plan, world| plan.on_poll(world, now)),
-        hand_back_news(model, now),
+        retry_news(model, now),
     );
     let is_old = model
         .screens
@@ -85,7 +85,7 @@ pub fn take(
             .any(|effect| matches!(effect, Effect::Open(read) if read == id))
     });
     let out = Out {
-        say: news.say.or(plan.say).or(said),
+        say: news.say.or(plan.say).or(message),
         ..plan
     }
     .and(news.effects);
@@ -114,32 +114,32 @@ fn behind(model: &Model, now: Now) -> Vec<RecordId> {
             return true;
         };
         let changed = world
-            .picture
+            .latest_poll
             .record(id)
             .is_some_and(|record| record.version != kept.detail.record.version);
         // A record with an open retry request is reread on every poll.
-        let handed_back = world
-            .hand_backs
+        let requested_retry = world
+            .retry_requests
             .get(id)
             .is_some_and(|seen| seen.request.state.is_open());
         // A decision ends as soon as the rows agree with it, and the record then leaves the lists that would show the change.
-        let was_open = kept.handed_back().is_some();
-        changed || handed_back || was_open || age(kept.at, world.db_now(now)) > RECORD_LASTS
+        let was_open = kept.requested_retry().is_some();
+        changed || requested_retry || was_open || age(kept.at, world.db_now(now)) > RECORD_LASTS
     });
     on_view
 }
 
 /// Reports the progress of the retry requests that this operator waits for, and rereads their
 /// records when they end.
-pub fn hand_back_news(model: &mut Model, now: Now) -> Out {
-    let (mut out, mut said) = (Out::none(), Vec::new());
+pub fn retry_news(model: &mut Model, now: Now) -> Out {
+    let (mut out, mut message) = (Out::none(), Vec::new());
     for (request, words) in model
         .world
-        .hand_backs
+        .retry_requests
         .take_news(&model.world.setup.context.operator, now)
     {
         // No notice is needed if the result page already shows it.
-        said.extend(words.filter(|_| followed(model) != Some(&request.id)));
+        message.extend(words.filter(|_| followed(model) != Some(&request.id)));
         let read_since = model
             .world
             .records
@@ -148,9 +148,9 @@ pub fn hand_back_news(model: &mut Model, now: Now) -> Out {
         out.effects
             .extend((!request.state.is_open() && !read_since).then_some(Effect::Open(request.id)));
     }
-    let more = said.len().saturating_sub(1);
+    let more = message.len().saturating_sub(1);
     // Prefer the first notice that needs attention.
-    out.say = said
+    out.say = message
         .into_iter()
         .min_by_key(|notice| notice.role == Role::Info);
     if let (Some(notice), 1..) = (&mut out.say, more) {

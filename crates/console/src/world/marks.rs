@@ -4,7 +4,7 @@
 //! A mark never moves to another version or row. If its record changes or leaves the lists, the
 //! mark is flagged and stays until the operator removes it.
 
-use super::picture::LatestPoll;
+use super::latest_poll::LatestPoll;
 use payments::ids::{RecordId, Target};
 use payments::money::{Money, Totals};
 use payments::record::Record;
@@ -113,13 +113,13 @@ impl Marks {
     }
 
     /// Describes the marks whose records changed.
-    pub fn changes(&self, picture: &LatestPoll) -> Vec<String> {
+    pub fn changes(&self, latest_poll: &LatestPoll) -> Vec<String> {
         let count = |state| {
             self.iter()
-                .filter(|mark| mark.standing(picture) == state)
+                .filter(|mark| mark.standing(latest_poll) == state)
                 .count()
         };
-        let said = [
+        let message = [
             (count(MarkState::Changed), "changed since marked (~)"),
             (count(MarkState::Gone), "no longer listed"),
             (
@@ -127,7 +127,8 @@ impl Marks {
                 "NOT KNOWN: a list could not be read",
             ),
         ];
-        said.into_iter()
+        message
+            .into_iter()
             .filter(|(count, _)| *count > 0)
             .map(|(count, what)| format!("{count} {what}"))
             .collect()
@@ -136,12 +137,12 @@ impl Marks {
 
 impl Mark {
     /// Compares the marked version with the latest poll.
-    pub fn standing(&self, picture: &LatestPoll) -> MarkState {
-        match picture.record(&self.target.id) {
+    pub fn standing(&self, latest_poll: &LatestPoll) -> MarkState {
+        match latest_poll.record(&self.target.id) {
             Some(record) if record.version == self.target.version => MarkState::Same,
             Some(_) => MarkState::Changed,
             None => {
-                let read = picture
+                let read = latest_poll
                     .snapshot()
                     .is_some_and(|s| s.stuck.value().is_some() && s.unknown.value().is_some());
                 if read {

@@ -38,7 +38,7 @@ impl Seat {
         self == Self::OnCall
             || matches!(
                 command,
-                Command::Ask(Request::LookUp | Request::Note | Request::HandOver)
+                Command::Ask(Request::LookUp | Request::Note | Request::Escalate)
             )
             || !matches!(
                 command,

@@ -145,7 +145,7 @@ impl LabDatabase {
     }
 
     /// Skips removing the database, to save time when its whole server is about to be removed.
-    pub(crate) fn goes_with_its_server(&mut self) {
+    pub(crate) fn skip_removal(&mut self) {
         self.removal = Removal::Settled;
     }
 
@@ -158,7 +158,7 @@ impl LabDatabase {
             return Ok(());
         }
         self.removal = Removal::Settled;
-        take_away(&self.maintenance, &self.name, &self.logins).await
+        drop_database_and_logins(&self.maintenance, &self.name, &self.logins).await
     }
 }
 
@@ -181,9 +181,12 @@ impl Drop for LabDatabase {
             {
                 let patience = std::time::Duration::from_secs(30);
                 runtime.block_on(async {
-                    tokio::time::timeout(patience, take_away(&maintenance, &name, &logins))
-                        .await
-                        .ok()
+                    tokio::time::timeout(
+                        patience,
+                        drop_database_and_logins(&maintenance, &name, &logins),
+                    )
+                    .await
+                    .ok()
                 });
             }
         });
@@ -191,7 +194,7 @@ impl Drop for LabDatabase {
     }
 }
 
-async fn take_away(
+async fn drop_database_and_logins(
     maintenance: &PgConnectOptions,
     name: &str,
     logins: &[String],

@@ -13,7 +13,7 @@ use super::launch::Launcher;
 use super::options::{ClusterOptions, ServerSource};
 use super::server::Server;
 use super::workdir::WorkDir;
-use super::{bundled, database, find, options, sweep};
+use super::{bundled, clean_up, database, find, options};
 use crate::clock;
 
 /// How long a server may take to accept its first connection.
@@ -129,7 +129,7 @@ impl Running {
 }
 
 fn prepare(options: &ClusterOptions) -> Result<(ServerSource, Running), ClusterError> {
-    sweep::sweep();
+    clean_up::clean_up();
     let account = Account::choose()?;
     match prepare_as(account, options) {
         // The system's programs can fail where the bundled ones work, for instance with "could not

@@ -51,7 +51,7 @@ impl WorkDir {
             supervisor,
             _alive: alive,
         };
-        made.furnish(account)?;
+        made.create_subdirectories(account)?;
         Ok(made)
     }
 
@@ -60,7 +60,7 @@ impl WorkDir {
         self.supervisor.abandon();
     }
 
-    fn furnish(&self, account: Account) -> Result<(), ClusterError> {
+    fn create_subdirectories(&self, account: Account) -> Result<(), ClusterError> {
         fs::set_permissions(&self.path, Permissions::from_mode(account.top_mode())).map_err(
             ClusterError::io("open the temporary directory to the server's user"),
         )?;

@@ -2,7 +2,7 @@
 
 use futures_util::FutureExt;
 
-use super::stage::{DOOMED, LEFT, Part, Stage};
+use super::stage::{KILLED_POD, LEFT, Part, Stage};
 use super::{Ending, Incident, Setting, Story, Truth};
 use crate::LabError;
 use crate::names::Shop;
@@ -61,7 +61,7 @@ async fn run(stage: &Stage) -> Result<Story, LabError> {
     for part in &cast {
         stage.until_removed(part).await?;
     }
-    stage.service.lock().await.revive_pod(DOOMED).await?;
+    stage.service.lock().await.revive_pod(KILLED_POD).await?;
     for part in cast.iter().filter(|part| part.truth == Truth::ChargedTwice) {
         stage.expect(LEFT, part, 201).await?;
     }

@@ -15,7 +15,7 @@ pub enum Ending {
     /// Each order has at most one charge that is not refunded.
     OneChargeEach,
     /// An order has a succeeded payment where the provider kept money for it, and none where it did not.
-    BooksAgree,
+    DatabaseAgrees,
     /// Every payment of the incident still has its record.
     RecordsKept,
     /// Every checkout of the incident was shipped, and none was undone.
@@ -39,7 +39,7 @@ impl Ending {
         match self {
             Self::NothingStuck => "No idempotency record of the incident is still stuck.",
             Self::OneChargeEach => "Each order has at most one charge that is not refunded.",
-            Self::BooksAgree => {
+            Self::DatabaseAgrees => {
                 "A payment is SUCCEEDED in our database if, and only if, the provider \
                  charged it and did not refund it."
             }
@@ -70,7 +70,7 @@ impl Ending {
         let kept = |record: &StuckRecord| kept(provider, &record.order);
         let well = match self {
             Self::OneChargeEach => story.records.iter().all(|record| kept(record) <= 1),
-            Self::BooksAgree => {
+            Self::DatabaseAgrees => {
                 let mut agree = true;
                 for record in &story.records {
                     agree &= paid(database, &record.order).await? == kept(record);

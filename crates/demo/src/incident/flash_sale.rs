@@ -3,7 +3,7 @@
 use futures_util::FutureExt;
 use futures_util::future::try_join_all;
 
-use super::stage::{DOOMED, Part, Stage};
+use super::stage::{KILLED_POD, Part, Stage};
 use super::{Ending, Incident, Setting, Story, Truth};
 use crate::LabError;
 use crate::names::Shop;
@@ -29,7 +29,7 @@ pub(super) static INCIDENT: Incident = Incident {
     ends_well: &[
         Ending::NothingStuck,
         Ending::OneChargeEach,
-        Ending::BooksAgree,
+        Ending::DatabaseAgrees,
         Ending::RecordsKept,
     ],
     setting: Setting {
@@ -66,7 +66,7 @@ async fn run(stage: &Stage) -> Result<Story, LabError> {
     };
     let parts: Vec<Part> = (0..PAYMENTS).map(part).collect();
     for declined in parts.iter().filter(|part| part.truth == Truth::Declined) {
-        stage.destine(declined, ChargeScript::declined("insufficient_funds"));
+        stage.script_charge(declined, ChargeScript::declined("insufficient_funds"));
     }
     for some in parts.chunks(AT_ONCE) {
         try_join_all(
@@ -76,7 +76,7 @@ async fn run(stage: &Stage) -> Result<Story, LabError> {
         .await?;
     }
     stage.kill(&parts).await?;
-    stage.service.lock().await.revive_pod(DOOMED).await?;
+    stage.service.lock().await.revive_pod(KILLED_POD).await?;
     stage
         .event("deploy", "pod-b started again", "kubelet")
         .await?;

@@ -29,7 +29,7 @@ pub(super) static INCIDENT: Incident = Incident {
     ends_well: &[
         Ending::NothingStuck,
         Ending::OneChargeEach,
-        Ending::BooksAgree,
+        Ending::DatabaseAgrees,
         Ending::RecordsKept,
     ],
     setting: Setting {
@@ -53,7 +53,7 @@ async fn run(stage: &Stage) -> Result<Story, LabError> {
         .map(|(shop, nth)| Part::new(stage, nth, shop, Truth::ChargedTwice))
         .collect();
     for part in &parts {
-        stage.destine(
+        stage.script_charge(
             part,
             ChargeScript {
                 answer: Answer::Lost,
@@ -65,7 +65,7 @@ async fn run(stage: &Stage) -> Result<Story, LabError> {
     futures_util::future::try_join_all(first).await?;
     for part in &parts {
         stage.until_charged(part).await?;
-        stage.destine(part, ChargeScript::default());
+        stage.script_charge(part, ChargeScript::default());
         // This client retries with a new key.
         let again = part.keyed(stage.clients.key(&part.purchase.key, 1));
         stage.expect(1, &again, 201).await?;

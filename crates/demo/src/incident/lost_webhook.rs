@@ -30,7 +30,7 @@ pub(super) static INCIDENT: Incident = Incident {
     ends_well: &[
         Ending::NothingStuck,
         Ending::OneChargeEach,
-        Ending::BooksAgree,
+        Ending::DatabaseAgrees,
         Ending::RecordsKept,
     ],
     setting: Setting {
@@ -63,7 +63,7 @@ async fn run(stage: &Stage) -> Result<Story, LabError> {
             notice: Some(Notice::Lost),
             ..ChargeScript::default()
         };
-        stage.destine(part, fate);
+        stage.script_charge(part, fate);
         stage.expect(0, part, 503).await?;
     }
     for part in &cast {

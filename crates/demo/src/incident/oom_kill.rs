@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use futures_util::FutureExt;
 
-use super::stage::{DOOMED, LEFT, Part, Stage};
+use super::stage::{KILLED_POD, LEFT, Part, Stage};
 use super::{Ending, Incident, Setting, Story, Truth};
 use crate::LabError;
 use crate::names::Shop;
@@ -35,7 +35,7 @@ pub(super) static INCIDENT: Incident = Incident {
     ends_well: &[
         Ending::NothingStuck,
         Ending::OneChargeEach,
-        Ending::BooksAgree,
+        Ending::DatabaseAgrees,
         Ending::RecordsKept,
     ],
     setting: Setting {
@@ -82,17 +82,17 @@ async fn run(stage: &Stage) -> Result<Story, LabError> {
         )
         .await?;
     // The first symptom is a lost response, while the pod is already swapping.
-    stage.destine(
+    stage.script_charge(
         &first,
         ChargeScript {
             answer: Answer::Lost,
             ..ChargeScript::default()
         },
     );
-    stage.expect(DOOMED, &first, 503).await?;
+    stage.expect(KILLED_POD, &first, 503).await?;
     for (part, point) in &cast {
         if part.truth == Truth::Declined {
-            stage.destine(part, ChargeScript::declined("insufficient_funds"));
+            stage.script_charge(part, ChargeScript::declined("insufficient_funds"));
         }
         stage.hang(part, *point).await?;
     }
@@ -106,7 +106,7 @@ async fn run(stage: &Stage) -> Result<Story, LabError> {
         }
         tokio::time::sleep(Duration::from_millis(700)).await;
     }
-    stage.service.lock().await.revive_pod(DOOMED).await?;
+    stage.service.lock().await.revive_pod(KILLED_POD).await?;
     stage
         .event("deploy", "pod-b started again", "kubelet")
         .await?;

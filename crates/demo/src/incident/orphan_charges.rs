@@ -49,9 +49,11 @@ async fn run(stage: &Stage) -> Result<Story, LabError> {
         Part::new(stage, 3, Shop::Japan, Truth::Charged),
     ];
     for part in &orphans {
-        stage
-            .provider
-            .charge_unasked(part.order(), part.purchase.amount, part.purchase.currency);
+        stage.provider.create_orphan_charge(
+            part.order(),
+            part.purchase.amount,
+            part.purchase.currency,
+        );
     }
     stage.provider.close_report();
     for part in &orphans {

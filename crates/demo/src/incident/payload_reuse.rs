@@ -26,7 +26,7 @@ pub(super) static INCIDENT: Incident = Incident {
     ],
     ends_well: &[
         Ending::OneChargeEach,
-        Ending::BooksAgree,
+        Ending::DatabaseAgrees,
         Ending::NothingDone,
     ],
     setting: Setting::SOUND,

@@ -26,7 +26,11 @@ pub(super) static INCIDENT: Incident = Incident {
          them",
         "ship by hand while the service retries, because that sends two parcels",
     ],
-    ends_well: &[Ending::Shipped, Ending::OneChargeEach, Ending::BooksAgree],
+    ends_well: &[
+        Ending::Shipped,
+        Ending::OneChargeEach,
+        Ending::DatabaseAgrees,
+    ],
     setting: Setting {
         systems: &[System::Checkouts],
         ..Setting::SOUND

@@ -29,7 +29,7 @@ pub(super) static INCIDENT: Incident = Incident {
     ends_well: &[
         Ending::NothingStuck,
         Ending::OneChargeEach,
-        Ending::BooksAgree,
+        Ending::DatabaseAgrees,
         Ending::RecordsKept,
     ],
     setting: Setting {

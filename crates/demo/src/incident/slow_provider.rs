@@ -35,7 +35,7 @@ pub(super) static INCIDENT: Incident = Incident {
     ends_well: &[
         Ending::NothingStuck,
         Ending::OneChargeEach,
-        Ending::BooksAgree,
+        Ending::DatabaseAgrees,
         Ending::RecordsKept,
     ],
     setting: Setting {
@@ -95,19 +95,22 @@ async fn run(stage: &Stage) -> Result<Story, LabError> {
     stage
         .event("config", "provider timeout 30 s → 2 s", "platform-team")
         .await?;
-    stage.provider.set_mood(ResponseMode {
+    stage.provider.set_response_mode(ResponseMode {
         latency: SLOW,
         ..ResponseMode::default()
     });
-    let mut told = Vec::new();
+    let mut responses = Vec::new();
     for (nth, (part, fate)) in cast.iter().enumerate() {
-        stage.destine(part, fate.clone());
-        told.push(stage.send(nth, part));
+        stage.script_charge(part, fate.clone());
+        responses.push(stage.send(nth, part));
         // Wait for each record, so that they are created in the same order on every run.
         stage.until_claimed(part).await?;
     }
-    for (answer, (part, _)) in join_all(told).await.into_iter().zip(&cast) {
-        if !answer.as_ref().is_ok_and(|told| told.code() == Some(503)) {
+    for (answer, (part, _)) in join_all(responses).await.into_iter().zip(&cast) {
+        if !answer
+            .as_ref()
+            .is_ok_and(|responses| responses.code() == Some(503))
+        {
             return Err(LabError::Story(format!(
                 "{} got the response {answer:?} instead of 503",
                 part.order()

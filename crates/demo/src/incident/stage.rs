@@ -10,7 +10,7 @@ use tokio::sync::Mutex;
 use super::{StuckRecord, Truth};
 use crate::LabError;
 use crate::carrier::CarrierControl;
-use crate::client::{Clients, Told};
+use crate::client::{ClientResponse, Clients};
 use crate::names::{self, Purchase, Shop};
 use crate::provider::{ChargeScript, ProviderControl};
 use crate::service::{Service, StallPoint};
@@ -18,7 +18,7 @@ use crate::service::{Service, StallPoint};
 /// No step of an incident takes this long, even on a slow machine.
 pub(super) const LIMIT: Duration = Duration::from_mins(2);
 /// The indexes of the pod that incidents kill and of the pod that survives.
-pub(super) const DOOMED: usize = 1;
+pub(super) const KILLED_POD: usize = 1;
 pub(super) const LEFT: usize = 0;
 /// The interval at which the tables are polled.
 const EVERY: Duration = Duration::from_millis(50);
@@ -86,24 +86,24 @@ impl Part {
 }
 
 impl Stage {
-    pub(super) fn destine(&self, part: &Part, fate: ChargeScript) {
-        self.provider.destine(part.order(), fate);
+    pub(super) fn script_charge(&self, part: &Part, fate: ChargeScript) {
+        self.provider.script_charge(part.order(), fate);
     }
 
     /// Sends a purchase to a pod in a background task.
-    pub(super) fn send(&self, pod: usize, part: &Part) -> tokio::task::JoinHandle<Told> {
+    pub(super) fn send(&self, pod: usize, part: &Part) -> tokio::task::JoinHandle<ClientResponse> {
         let (clients, purchase) = (self.clients.clone(), part.purchase.clone());
         tokio::spawn(async move { clients.pay(pod, &purchase).await })
     }
 
     /// Sends the purchase, and fails unless the response has the expected status.
     pub(super) async fn expect(&self, pod: usize, part: &Part, code: u16) -> Result<(), LabError> {
-        let told = self.clients.pay(pod, &part.purchase).await;
-        if told.code() == Some(code) {
+        let response = self.clients.pay(pod, &part.purchase).await;
+        if response.code() == Some(code) {
             return Ok(());
         }
         Err(LabError::Story(format!(
-            "{} got the response {told:?} instead of {code}",
+            "{} got the response {response:?} instead of {code}",
             part.order()
         )))
     }
@@ -118,7 +118,7 @@ impl Stage {
         let stalls = self.service.lock().await.stalls();
         stalls.hang(part.order(), point);
         // The client gets no response, because the pod is killed first.
-        drop(self.send(DOOMED, part));
+        drop(self.send(KILLED_POD, part));
         if stalls.wait(part.order(), LIMIT).await {
             return Ok(());
         }
@@ -128,7 +128,7 @@ impl Stage {
     /// Simulates an out-of-memory kill of the pod that is processing these purchases.
     pub(super) async fn kill(&self, parts: &[Part]) -> Result<(), LabError> {
         let mut service = self.service.lock().await;
-        service.kill_pod(DOOMED);
+        service.kill_pod(KILLED_POD);
         for part in parts {
             service.stalls().release(part.order());
         }

@@ -31,7 +31,7 @@ pub(super) static INCIDENT: Incident = Incident {
     ],
     ends_well: &[
         Ending::OneChargeEach,
-        Ending::BooksAgree,
+        Ending::DatabaseAgrees,
         Ending::RecordsKept,
     ],
     setting: Setting {
@@ -60,7 +60,7 @@ async fn run(stage: &Stage) -> Result<Story, LabError> {
         )
         .await?;
     for part in &cast {
-        stage.destine(
+        stage.script_charge(
             part,
             ChargeScript {
                 latency: Some(SLOW),
@@ -71,7 +71,7 @@ async fn run(stage: &Stage) -> Result<Story, LabError> {
     futures_util::future::try_join_all(cast.iter().map(|part| stage.expect(0, part, 402))).await?;
     for (part, nth) in cast.iter().zip(0_u64..) {
         stage.until_charged(part).await?;
-        stage.destine(part, ChargeScript::default());
+        stage.script_charge(part, ChargeScript::default());
         if part.truth == Truth::ChargedTwice {
             // The customer presses "pay" again, which starts a new payment with a new key.
             let again = part.keyed(

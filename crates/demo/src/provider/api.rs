@@ -12,7 +12,7 @@ use serde_json::json;
 
 use super::charge::{Charge, ChargeStatus};
 use super::features::{Keys, Lookup};
-use super::ledger::{Claim, Wanted};
+use super::ledger::{Claim, RequestedCharge};
 use super::response_mode::{Answer, Reach};
 use super::{ProviderControl, access};
 
@@ -34,7 +34,7 @@ pub(super) fn router(desk: ProviderControl) -> Router {
 async fn create(
     State(desk): State<ProviderControl>,
     headers: HeaderMap,
-    Json(wanted): Json<Wanted>,
+    Json(wanted): Json<RequestedCharge>,
 ) -> Response {
     let sent = headers
         .get("idempotency-key")
@@ -50,7 +50,7 @@ async fn create(
         .unwrap_or_else(|_| unavailable())
 }
 
-async fn charge(desk: &ProviderControl, key: Option<&str>, wanted: &Wanted) -> Response {
+async fn charge(desk: &ProviderControl, key: Option<&str>, wanted: &RequestedCharge) -> Response {
     let mood = desk.mood();
     if let Some(refusal) = reach(mood.charging).await {
         return refusal;
@@ -201,7 +201,7 @@ async fn reach(reach: Reach) -> Option<Response> {
     match reach {
         Reach::Up => None,
         Reach::Unavailable => Some(unavailable()),
-        Reach::Silent => Some(never().await),
+        Reach::NoResponse => Some(never().await),
     }
 }
 

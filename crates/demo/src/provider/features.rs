@@ -31,7 +31,7 @@ pub enum Lookup {
 pub enum Settles {
     /// By [`super::ProviderControl::close_report`].
     #[default]
-    WhenTold,
+    OnRequest,
     /// When reports are requested and the latest one is at least this old.
     Every(Duration),
 }

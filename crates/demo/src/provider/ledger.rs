@@ -13,7 +13,7 @@ use crate::clock;
 
 /// The parameters of a charge request. Requests with the same key must have the same parameters.
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
-pub(super) struct Wanted {
+pub(super) struct RequestedCharge {
     pub(super) order_id: String,
     reference: Option<String>,
     amount: i64,
@@ -37,7 +37,7 @@ pub(super) enum Claim {
 pub(super) struct Ledger {
     seed: u64,
     pub(super) charges: Vec<Charge>,
-    keys: HashMap<String, (Wanted, Option<String>)>,
+    keys: HashMap<String, (RequestedCharge, Option<String>)>,
 }
 
 impl Ledger {
@@ -49,7 +49,7 @@ impl Ledger {
         }
     }
 
-    pub(super) fn claim(&mut self, key: Option<&str>, wanted: &Wanted) -> Claim {
+    pub(super) fn claim(&mut self, key: Option<&str>, wanted: &RequestedCharge) -> Claim {
         let Some(key) = key else { return Claim::Fresh };
         match self.keys.get(key) {
             None => {
@@ -75,7 +75,7 @@ impl Ledger {
     pub(super) fn make(
         &mut self,
         key: Option<&str>,
-        wanted: &Wanted,
+        wanted: &RequestedCharge,
         fate: &ChargeScript,
     ) -> Charge {
         let nth = self
@@ -188,8 +188,8 @@ impl ProviderControl {
     }
 
     /// Creates a charge that the service did not request. `amount` is in minor units of `currency`.
-    pub fn charge_unasked(&self, order: &str, amount: i64, currency: &str) -> Charge {
-        let wanted = Wanted {
+    pub fn create_orphan_charge(&self, order: &str, amount: i64, currency: &str) -> Charge {
+        let wanted = RequestedCharge {
             order_id: order.to_owned(),
             reference: None,
             amount,

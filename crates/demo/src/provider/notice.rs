@@ -17,7 +17,7 @@ use crate::{clock, sign};
 const TRIES: usize = 6;
 const FIRST_PAUSE: Duration = Duration::from_millis(100);
 /// How long the provider waits for the answer to a webhook.
-const PATIENCE: Duration = Duration::from_secs(10);
+const DELIVERY_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The maximum number of stored events, and of stored deliveries.
 const KEPT: usize = 20_000;
@@ -177,7 +177,7 @@ impl ProviderControl {
                 .header(CONTENT_TYPE, "application/json");
             let request = request
                 .header(sign::HEADER, signature)
-                .timeout(PATIENCE)
+                .timeout(DELIVERY_TIMEOUT)
                 .body(event.body.clone());
             let answer = request.send().await.ok().map(|answer| answer.status());
             let delivery = Delivery {

@@ -15,7 +15,7 @@ pub enum Reach {
     /// The request is not processed, and gets a 503 at once.
     Unavailable,
     /// The request is not processed, and times out.
-    Silent,
+    NoResponse,
 }
 
 /// The provider's default behaviour for all requests.
@@ -90,14 +90,14 @@ impl ChargeScript {
 }
 
 #[derive(Debug, Default)]
-pub(super) struct Moods {
+pub(super) struct ResponseSettings {
     mood: ResponseMode,
     fates: HashMap<String, ChargeScript>,
 }
 
 impl ProviderControl {
     /// Sets the default behaviour for later requests.
-    pub fn set_mood(&self, mood: ResponseMode) {
+    pub fn set_response_mode(&self, mood: ResponseMode) {
         self.0.moods.with(|moods| moods.mood = mood);
     }
 
@@ -106,7 +106,7 @@ impl ProviderControl {
     }
 
     /// Decides what happens to the charges of one order.
-    pub fn destine(&self, order: &str, fate: ChargeScript) {
+    pub fn script_charge(&self, order: &str, fate: ChargeScript) {
         self.0
             .moods
             .with(|moods| moods.fates.insert(order.to_owned(), fate));

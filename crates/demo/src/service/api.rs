@@ -54,12 +54,12 @@ async fn pay(
     let sent_key = sent_key.map(str::to_owned);
     // Use a separate task, so that a client that disconnects does not interrupt the payment.
     let work = tokio::spawn(async move {
-        let told = async {
+        let client_response = async {
             let placed = flow.records.placed(&asked).await?;
             let answer = naive::answer(&flow, &placed).await?;
             Ok::<_, sqlx::Error>((answer, placed.scope))
         };
-        let (answer, scope) = told
+        let (answer, scope) = client_response
             .await
             .unwrap_or_else(|error| (Answer::internal(&error), asked.scope.clone()));
         let noted = Asked {

@@ -92,7 +92,9 @@ async fn begin(
         );
     }
     let answer = match Checkout::begin(&flow.records.pool, scope, &id, &basket).await {
-        Ok(checkout) if checkout.basket == basket => told(StatusCode::ACCEPTED, &checkout),
+        Ok(checkout) if checkout.basket == basket => {
+            client_response(StatusCode::ACCEPTED, &checkout)
+        }
         Ok(_) => Answer::error(
             StatusCode::CONFLICT,
             "checkout_differs",
@@ -120,7 +122,7 @@ async fn status(
         return no_scope();
     };
     match Checkout::find(&flow.records.pool, scope, &id).await {
-        Ok(checkout) => told(StatusCode::OK, &checkout),
+        Ok(checkout) => client_response(StatusCode::OK, &checkout),
         Err(sqlx::Error::RowNotFound) => Answer::error(
             StatusCode::NOT_FOUND,
             "no_such_checkout",
@@ -138,7 +140,7 @@ fn no_scope() -> Answer {
     )
 }
 
-fn told(code: StatusCode, checkout: &Checkout) -> Answer {
+fn client_response(code: StatusCode, checkout: &Checkout) -> Answer {
     let body = json!({
         "checkout_id": checkout.id, "saga_id": checkout.saga_id, "order_id": checkout.basket.order_id,
         "status": checkout.state.for_customers(), "reason": checkout.reason,

@@ -79,7 +79,7 @@ impl Jobs {
             .options
             .jobs
             .iter()
-            .map(|job| Task::spawn(self.clone().keep_at(*job)))
+            .map(|job| Task::spawn(self.clone().run_periodically(*job)))
             .collect()
     }
 
@@ -93,7 +93,7 @@ impl Jobs {
         (job.pass)(&flow).await
     }
 
-    async fn keep_at(self, job: Job) {
+    async fn run_periodically(self, job: Job) {
         loop {
             if let Err(error) = self.run(job).await {
                 tracing::debug!(?job, %error, "a run of a background job failed");

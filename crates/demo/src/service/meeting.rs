@@ -9,9 +9,9 @@ use crate::locked::Locked;
 
 /// The barrier of each order, shared by all pods of a service.
 #[derive(Debug, Clone, Default)]
-pub struct Meetings(Arc<Locked<HashMap<String, Arc<Barrier>>>>);
+pub struct RaceBarriers(Arc<Locked<HashMap<String, Arc<Barrier>>>>);
 
-impl Meetings {
+impl RaceBarriers {
     /// Makes requests for `order` wait after their check until `many` of them have reached that
     /// point.
     pub fn call(&self, order: &str, many: usize) {

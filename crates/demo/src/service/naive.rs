@@ -14,7 +14,9 @@ use super::records::{Intent, Outcome};
 pub(super) async fn answer(flow: &Flow, intent: &Intent) -> Result<Answer, sqlx::Error> {
     let conduct = flow.records.conduct;
     if conduct.has(Flaw::NoKey) {
-        return pay(flow, intent).await.map(|outcome| told(outcome, intent));
+        return pay(flow, intent)
+            .await
+            .map(|outcome| client_response(outcome, intent));
     }
     let (looks, stored_after) = (
         conduct.has(Flaw::CheckThenAct),
@@ -34,12 +36,12 @@ pub(super) async fn answer(flow: &Flow, intent: &Intent) -> Result<Answer, sqlx:
     if stored_after {
         let outcome = pay(flow, intent).await?;
         flow.records.store_done(intent, &outcome).await?;
-        return Ok(told(outcome, intent));
+        return Ok(client_response(outcome, intent));
     }
     insert_and_charge(flow, intent).await
 }
 
-fn told(outcome: Outcome, intent: &Intent) -> Answer {
+fn client_response(outcome: Outcome, intent: &Intent) -> Answer {
     Answer::stored(outcome.code, outcome.body, &intent.payment)
 }
 
@@ -68,7 +70,7 @@ async fn insert_and_charge(flow: &Flow, intent: &Intent) -> Result<Answer, sqlx:
         body,
     };
     flow.records.finish(&held, &outcome).await?;
-    Ok(told(outcome, intent))
+    Ok(client_response(outcome, intent))
 }
 
 /// Charges without an idempotency record, and stores the outcome that the provider reports.

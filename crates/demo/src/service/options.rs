@@ -8,7 +8,7 @@ use sqlx::postgres::{PgConnectOptions, PgPoolOptions};
 use super::flaw::{Flaw, ServiceBehaviour};
 use super::flow::Flow;
 use super::gateway::Gateway;
-use super::meeting::Meetings;
+use super::meeting::RaceBarriers;
 use super::records::Records;
 use super::stall::Stalls;
 use crate::{LabError, policy};
@@ -48,7 +48,7 @@ pub struct ServiceOptions {
     /// Whether stuck records are recovered without a person.
     pub recoverer: Recoverer,
     /// The number of recoverer tasks that share the periodic pass over expired leases.
-    pub sweepers: usize,
+    pub recovery_workers: usize,
     /// The recoverer's connection options, or `None` to use those of the pods.
     pub recoverer_as: Option<PgConnectOptions>,
     /// The policy that the recoverer follows.
@@ -64,7 +64,7 @@ pub struct ServiceOptions {
     /// The service's flaws, if any.
     pub conduct: ServiceBehaviour,
     /// The barriers that make concurrent requests race in a flawed service.
-    pub meetings: Meetings,
+    pub meetings: RaceBarriers,
     /// The points at which workers can be made to hang.
     pub stalls: Stalls,
 }
@@ -76,7 +76,7 @@ impl Default for ServiceOptions {
             lease: Duration::from_secs(10),
             provider_timeout: Duration::from_secs(2),
             recoverer: Recoverer::On,
-            sweepers: 1,
+            recovery_workers: 1,
             recoverer_as: None,
             policy: policy::policy(),
             terms: policy::terms(),
@@ -84,7 +84,7 @@ impl Default for ServiceOptions {
             jobs: vec![Job::Relay, Job::Cron],
             carrier: None,
             conduct: ServiceBehaviour::CORRECT,
-            meetings: Meetings::default(),
+            meetings: RaceBarriers::default(),
             stalls: Stalls::default(),
         }
     }
@@ -92,7 +92,7 @@ impl Default for ServiceOptions {
 
 impl ServiceOptions {
     /// Turns the recoverer off if the service's flaws rule out taking over records.
-    pub(super) fn without_what_it_lacks(mut self) -> Self {
+    pub(super) fn disable_unsupported_recoverer(mut self) -> Self {
         if !self.conduct.recovers() {
             self.recoverer = Recoverer::Down {
                 why: "this service has no recoverer",

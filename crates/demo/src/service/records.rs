@@ -7,8 +7,8 @@
 mod bare;
 mod calls;
 mod facts;
-mod hand_back;
 mod lease;
+mod retry_request;
 mod rows;
 mod turns;
 
@@ -21,8 +21,8 @@ use super::flaw::ServiceBehaviour;
 use payments::time::{Instant, Seconds};
 
 pub(super) use calls::NotSent;
-pub(super) use hand_back::{Ending, HandBack, Take};
-pub(super) use turns::TABLES as SWEEP_TURNS;
+pub(super) use retry_request::{Ending, RetryRequest, Take};
+pub(super) use turns::TABLES as RECOVERY_TURNS;
 
 /// The last recovery point that an operation has stored.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, sqlx::Type)]
@@ -68,7 +68,7 @@ impl Held {
 
 /// The existing idempotency record of a key.
 #[derive(Debug)]
-pub(super) struct Seen {
+pub(super) struct ExistingRecord {
     pub(super) fingerprint: String,
     pub(super) done: Option<(StatusCode, Value)>,
     /// The seconds left on the lease, or `None` if it has expired.

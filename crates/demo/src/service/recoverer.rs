@@ -2,11 +2,11 @@
 //!
 //! It decides on the record as it was before it took the lease. Its own lease would otherwise count
 //! as a call in progress, and "not found" would never become proof. It makes a periodic pass over
-//! expired leases ([`sweep`]). It also serves operators' retry requests ([`hand_backs`]), even
+//! expired leases ([`recovery_pass`]). It also serves operators' retry requests ([`retry_requests`]), even
 //! while that pass is turned off.
 
-mod hand_backs;
-mod sweep;
+mod recovery_pass;
+mod retry_requests;
 
 use sqlx::postgres::PgPoolOptions;
 
@@ -23,7 +23,7 @@ use payments::record::{RecordDetail, RecordStatus};
 use payments::recovery::{Decision, Step, next_step};
 use payments::time::{Instant, Seconds};
 
-pub use sweep::Recovered;
+pub use recovery_pass::Recovered;
 
 /// The recoverer's worker name in every table.
 const NAME: &str = "recoverer";
@@ -53,7 +53,7 @@ impl Deed {
             Step::FinishAsFailed { charge, reason } => {
                 Some(Self::Fail(charge.clone(), reason.clone()))
             }
-            Step::HandBack => Some(Self::Charge),
+            Step::LetRetry => Some(Self::Charge),
             // The last two steps finish a payment without a charge, and need an operator and an
             // approver.
             Step::Refuse(_)
@@ -110,12 +110,13 @@ impl Worker {
     /// Spawns the recoverer's background tasks, which run until they are dropped.
     pub(super) fn tasks(&self) -> Vec<Task> {
         let options = &self.flow.options;
-        let serving = || Task::spawn(self.clone().serve_hand_backs());
+        let serving = || Task::spawn(self.clone().serve_retry_requests());
         // The names are stable, so that a restarted task keeps its assigned records.
-        let sweeping = |nth: usize| Task::spawn(self.clone().sweep(format!("{NAME}-{nth}")));
+        let sweeping =
+            |nth: usize| Task::spawn(self.clone().recovery_pass(format!("{NAME}-{nth}")));
         match options.recoverer {
             Recoverer::On => std::iter::once(serving())
-                .chain((1..=options.sweepers).map(sweeping))
+                .chain((1..=options.recovery_workers).map(sweeping))
                 .collect(),
             Recoverer::Off { .. } => vec![serving()],
             Recoverer::Down { .. } => Vec::new(),
@@ -170,7 +171,7 @@ impl Worker {
             | Step::LookUpFirst { .. }
             | Step::Adopt { .. }
             | Step::FinishAsFailed { .. }
-            | Step::HandBack => None,
+            | Step::LetRetry => None,
         };
         Ok(decision)
     }
@@ -262,7 +263,7 @@ fn left(decision: &Decision) -> String {
             "Nothing was charged, and the idempotency key has expired at the provider. \
              Marking this payment as not charged needs an operator and an approver."
         }
-        Step::Adopt { .. } | Step::FinishAsFailed { .. } | Step::HandBack => {
+        Step::Adopt { .. } | Step::FinishAsFailed { .. } | Step::LetRetry => {
             "The record changed while the recoverer was checking it."
         }
     };

@@ -10,7 +10,7 @@ const TABLES: &str = include_str!("../../../../queries/reference/schema.sql");
 const INDEXES: &str = include_str!("../../../../queries/reference/indexes.sql");
 /// The service's other tables, which the console does not read. Each is defined next to the code
 /// that owns it.
-const SYSTEMS: &[&str] = &[webhook::TABLES, checkout::TABLES, records::SWEEP_TURNS];
+const SYSTEMS: &[&str] = &[webhook::TABLES, checkout::TABLES, records::RECOVERY_TURNS];
 
 pub(super) async fn create(
     connection: &mut PgConnection,

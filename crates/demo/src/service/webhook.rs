@@ -74,7 +74,8 @@ async fn receive(State(flow): State<Arc<Flow>>, headers: HeaderMap, body: Bytes)
                 "the request body is not a webhook event",
             )),
             (sign::Verdict::Missing | sign::Verdict::Stale | sign::Verdict::Forged, parsed) => {
-                flow.note_noise(parsed.ok().as_ref()).await?;
+                flow.record_unverified_delivery(parsed.ok().as_ref())
+                    .await?;
                 Ok(Answer::error(
                     StatusCode::BAD_REQUEST,
                     "bad_signature",
@@ -90,7 +91,7 @@ async fn receive(State(flow): State<Arc<Flow>>, headers: HeaderMap, body: Bytes)
 
 impl Flow {
     /// Records an unverified delivery for inspection. It is never applied.
-    async fn note_noise(&self, event: Option<&Event>) -> Result<(), sqlx::Error> {
+    async fn record_unverified_delivery(&self, event: Option<&Event>) -> Result<(), sqlx::Error> {
         let clip = |text: &str| {
             text.chars()
                 .take(LONGEST_ID)
@@ -141,15 +142,15 @@ impl Flow {
         .await?;
         tx.commit().await?;
         if before {
-            return Ok(told("seen before"));
+            return Ok(client_response("seen before"));
         }
         let applied = self.apply(event).await?;
         if let Applied::Kept(why) = applied {
-            return Ok(told(&format!("kept: {why}")));
+            return Ok(client_response(&format!("kept: {why}")));
         }
         let mut connection = self.records.pool.acquire().await?;
         mark(&mut connection, &event.id).await?;
-        Ok(told(if applied == Applied::Changed {
+        Ok(client_response(if applied == Applied::Changed {
             "applied"
         } else {
             "nothing to change"
@@ -175,7 +176,7 @@ pub(super) async fn mark(connection: &mut PgConnection, event: &str) -> Result<(
     }
 }
 
-fn told(outcome: &str) -> Answer {
+fn client_response(outcome: &str) -> Answer {
     Answer::new(
         StatusCode::OK,
         json!({"received": true, "outcome": outcome}),

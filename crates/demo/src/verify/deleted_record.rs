@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use futures_util::FutureExt;
 
-use super::told::charges;
-use super::{Row, Seen, Side, TestRun};
+use super::client_response::charges;
+use super::{Observations, Row, Side, TestRun};
 use crate::LabError;
 use crate::service::{Job, ServiceBehaviour, StallPoint};
 
@@ -31,7 +31,7 @@ pub(super) static ROW: Row = Row {
     script: |stand| script(stand).boxed(),
 };
 
-async fn script(stand: &mut TestRun) -> Result<Seen, LabError> {
+async fn script(stand: &mut TestRun) -> Result<Observations, LabError> {
     stand.dies_at(StallPoint::BeforeSaving).await?;
     stand.an_hour_passes().await?;
     stand.service().jobs().run(Job::Cron).await?;
@@ -43,5 +43,5 @@ async fn script(stand: &mut TestRun) -> Result<Seen, LabError> {
         seen.extend(stand.same_charge(&retry));
     }
     seen.push(charges(many));
-    Ok(Seen(seen))
+    Ok(Observations(seen))
 }

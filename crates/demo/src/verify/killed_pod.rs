@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use futures_util::FutureExt;
 
-use super::told::{charges, in_turn};
-use super::{Row, Seen, Side, TestRun};
+use super::client_response::{charges, in_turn};
+use super::{Observations, Row, Side, TestRun};
 use crate::LabError;
 use crate::service::{ServiceBehaviour, StallPoint};
 
@@ -25,7 +25,7 @@ pub(super) static ROW: Row = Row {
     script: |stand| script(stand).boxed(),
 };
 
-async fn script(stand: &mut TestRun) -> Result<Seen, LabError> {
+async fn script(stand: &mut TestRun) -> Result<Observations, LabError> {
     let dead = stand.dies_at(StallPoint::BeforeSaving).await?;
     let live = stand.pay(0).await;
     stand.an_hour_passes().await?;
@@ -37,5 +37,5 @@ async fn script(stand: &mut TestRun) -> Result<Seen, LabError> {
     ])];
     seen.extend(stand.same_charge(&after));
     seen.push(charges(stand.desk().charges_for_order(stand.order())));
-    Ok(Seen(seen))
+    Ok(Observations(seen))
 }

@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use futures_util::FutureExt;
 
+use super::client_response::{charges, in_turn};
 use super::test_run::Keyed;
-use super::told::{charges, in_turn};
-use super::{Row, Seen, Side, TestRun, Told};
+use super::{ClientResponse, Observations, Row, Side, TestRun};
 use crate::LabError;
 use crate::service::{Flaw, ServiceBehaviour};
 
@@ -24,7 +24,7 @@ pub(super) static ROW: Row = Row {
 
 const PATIENCE: Duration = Duration::from_millis(500);
 
-async fn script(stand: &mut TestRun) -> Result<Seen, LabError> {
+async fn script(stand: &mut TestRun) -> Result<Observations, LabError> {
     stand.desk().hold(stand.order());
     let first = impatient(stand, 0, 1).await?;
     let retry = impatient(stand, 1, 2).await?;
@@ -32,7 +32,7 @@ async fn script(stand: &mut TestRun) -> Result<Seen, LabError> {
     stand.let_go().await?;
     stand.settled(2).await;
     let many = stand.desk().charges_for_order(stand.order());
-    Ok(Seen(vec![
+    Ok(Observations(vec![
         in_turn(&[first.to_string(), retry.to_string()]),
         charges(many),
     ]))
@@ -40,13 +40,13 @@ async fn script(stand: &mut TestRun) -> Result<Seen, LabError> {
 
 /// Sends a request and gives up after the client's timeout, but not before the call has reached the
 /// provider. Otherwise the call might never be sent.
-async fn impatient(stand: &TestRun, pod: usize, calls: usize) -> Result<Told, LabError> {
+async fn impatient(stand: &TestRun, pod: usize, calls: usize) -> Result<ClientResponse, LabError> {
     let leave = async {
         tokio::time::sleep(PATIENCE).await;
         stand.held(calls).await
     };
     tokio::select! {
-        told = stand.ask(pod, Keyed::No, 100) => Ok(told),
-        left = leave => left.map(|()| Told::GaveUp),
+        response = stand.ask(pod, Keyed::No, 100) => Ok(response),
+        left = leave => left.map(|()| ClientResponse::GaveUp),
     }
 }

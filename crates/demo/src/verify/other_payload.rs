@@ -4,9 +4,9 @@ use std::time::Duration;
 
 use futures_util::FutureExt;
 
+use super::client_response::{charges, in_turn};
 use super::test_run::Keyed;
-use super::told::{charges, in_turn};
-use super::{Row, Seen, Side, TestRun};
+use super::{Observations, Row, Side, TestRun};
 use crate::LabError;
 use crate::service::ServiceBehaviour;
 
@@ -25,11 +25,11 @@ pub(super) static ROW: Row = Row {
     script: |stand| script(stand).boxed(),
 };
 
-async fn script(stand: &mut TestRun) -> Result<Seen, LabError> {
+async fn script(stand: &mut TestRun) -> Result<Observations, LabError> {
     let first = stand.ask(0, Keyed::Yes, 100).await;
     let second = stand.ask(1, Keyed::Yes, 250).await;
     let many = stand.desk().charges_for_order(stand.order());
-    Ok(Seen(vec![
+    Ok(Observations(vec![
         in_turn(&[first.to_string(), second.with_amount()]),
         charges(many),
     ]))

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use futures_util::FutureExt;
 
-use super::told::{charges, in_turn};
-use super::{Row, Seen, Side, TestRun};
+use super::client_response::{charges, in_turn};
+use super::{Observations, Row, Side, TestRun};
 use crate::LabError;
 use crate::service::ServiceBehaviour;
 
@@ -34,7 +34,7 @@ pub(super) static ROW: Row = Row {
     script: |stand| script(stand).boxed(),
 };
 
-async fn script(stand: &mut TestRun) -> Result<Seen, LabError> {
+async fn script(stand: &mut TestRun) -> Result<Observations, LabError> {
     stand.desk().hold(stand.order());
     let first = stand.pay(0).await;
     // The call must reach the provider, or this would test another case.
@@ -46,5 +46,5 @@ async fn script(stand: &mut TestRun) -> Result<Seen, LabError> {
     seen.extend(stand.same_charge(&retry));
     seen.push(stand.record().await?);
     seen.push(charges(stand.desk().charges_for_order(stand.order())));
-    Ok(Seen(seen))
+    Ok(Observations(seen))
 }

@@ -9,9 +9,11 @@ use serde_json::{Value, json};
 use sqlx::postgres::PgConnectOptions;
 use sqlx::{ConnectOptions, Connection};
 
-use super::{LIMIT, Row, Told};
+use super::{ClientResponse, LIMIT, Row};
 use crate::provider::{LabProvider, ProviderControl};
-use crate::service::{Meetings, Recoverer, Service, ServiceBehaviour, ServiceOptions, StallPoint};
+use crate::service::{
+    RaceBarriers, Recoverer, Service, ServiceBehaviour, ServiceOptions, StallPoint,
+};
 use crate::{LabError, http};
 
 /// All clients in the table belong to one tenant.
@@ -31,7 +33,7 @@ pub struct TestRun {
     provider: LabProvider,
     client: reqwest::Client,
     database: PgConnectOptions,
-    meetings: Meetings,
+    meetings: RaceBarriers,
     order: String,
     key: String,
 }
@@ -53,7 +55,7 @@ impl TestRun {
         run: u32,
     ) -> Result<Self, LabError> {
         let provider = LabProvider::start(SEED).await?;
-        let meetings = Meetings::default();
+        let meetings = RaceBarriers::default();
         let options = ServiceOptions {
             pods: 2,
             lease: LEASE,
@@ -91,7 +93,7 @@ impl TestRun {
         self.provider.desk()
     }
 
-    pub(super) fn meetings(&self) -> &Meetings {
+    pub(super) fn meetings(&self) -> &RaceBarriers {
         &self.meetings
     }
 
@@ -100,14 +102,19 @@ impl TestRun {
     }
 
     /// Sends the row's payment of 100 with its key.
-    pub(super) fn pay(&self, pod: usize) -> BoxFuture<'static, Told> {
+    pub(super) fn pay(&self, pod: usize) -> BoxFuture<'static, ClientResponse> {
         self.ask(pod, Keyed::Yes, 100)
     }
 
     /// Sends a payment of that amount; the answer may be awaited later, or never.
-    pub(super) fn ask(&self, pod: usize, keyed: Keyed, amount: i64) -> BoxFuture<'static, Told> {
+    pub(super) fn ask(
+        &self,
+        pod: usize,
+        keyed: Keyed,
+        amount: i64,
+    ) -> BoxFuture<'static, ClientResponse> {
         let Some(url) = self.service.pod(pod).map(crate::service::Pod::url) else {
-            return std::future::ready(Told::Nothing).boxed();
+            return std::future::ready(ClientResponse::Nothing).boxed();
         };
         let body = json!({"order_id": self.order, "amount": amount, "currency": "EUR", "customer_id": "cus_1"});
         let request = self
@@ -122,15 +129,15 @@ impl TestRun {
         };
         async move {
             let Ok(answer) = request.send().await else {
-                return Told::Nothing;
+                return ClientResponse::Nothing;
             };
             let code = answer.status().as_u16();
             match answer.bytes().await {
-                Ok(bytes) => Told::Answer {
+                Ok(bytes) => ClientResponse::Answer {
                     code,
                     body: serde_json::from_slice(&bytes).unwrap_or(Value::Null),
                 },
-                Err(_) => Told::Nothing,
+                Err(_) => ClientResponse::Nothing,
             }
         }
         .boxed()
@@ -177,7 +184,7 @@ impl TestRun {
     }
 
     /// Sends the payment to pod 1, kills the pod at `point`, and returns the client's result.
-    pub(super) async fn dies_at(&mut self, point: StallPoint) -> Result<Told, LabError> {
+    pub(super) async fn dies_at(&mut self, point: StallPoint) -> Result<ClientResponse, LabError> {
         let stalls = self.service.stalls();
         stalls.hang(&self.order, point);
         let asking = tokio::spawn(self.pay(1));
@@ -188,14 +195,14 @@ impl TestRun {
         }
         self.service.kill_pod(1);
         stalls.release(&self.order);
-        Ok(asking.await.unwrap_or(Told::Nothing))
+        Ok(asking.await.unwrap_or(ClientResponse::Nothing))
     }
 
     /// Describes whether the charge in a response is one that the provider has for the order.
     /// Returns `None` if the response names no charge.
-    pub(super) fn same_charge(&self, told: &Told) -> Option<String> {
+    pub(super) fn same_charge(&self, response: &ClientResponse) -> Option<String> {
         let charges = self.desk().charges(&self.order);
-        let charge = told.charge()?;
+        let charge = response.charge()?;
         let known = charges.iter().any(|known| known.id == charge);
         Some(if known {
             "the same charge".to_owned()

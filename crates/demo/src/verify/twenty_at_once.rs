@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use futures_util::{FutureExt, StreamExt, stream::FuturesUnordered};
 
-use super::told::{among, charges};
-use super::{Row, Seen, Side, TestRun};
+use super::client_response::{among, charges};
+use super::{Observations, Row, Side, TestRun};
 use crate::LabError;
 use crate::service::ServiceBehaviour;
 
@@ -27,7 +27,7 @@ pub(super) static ROW: Row = Row {
 
 const HALF: usize = 10;
 
-async fn script(stand: &mut TestRun) -> Result<Seen, LabError> {
+async fn script(stand: &mut TestRun) -> Result<Observations, LabError> {
     stand.desk().hold(stand.order());
     // In a service that checks before it claims, ten requests pass the check before any claims the
     // key. The correct service never reaches this barrier.
@@ -37,19 +37,19 @@ async fn script(stand: &mut TestRun) -> Result<Seen, LabError> {
         .collect();
     stand.held(1).await?;
     waiting.extend((0..HALF).map(|nth| tokio::spawn(stand.pay(nth % 2))));
-    let mut told = Vec::new();
+    let mut responses = Vec::new();
     let everybody_else = async {
-        while told.len() < 2 * HALF - 1
+        while responses.len() < 2 * HALF - 1
             && let Some(Ok(answer)) = waiting.next().await
         {
-            told.push(answer);
+            responses.push(answer);
         }
     };
     stand.until_alone(everybody_else).await;
     stand.let_go().await?;
     while let Some(Ok(answer)) = waiting.next().await {
-        told.push(answer);
+        responses.push(answer);
     }
     let many = stand.desk().charges_for_order(stand.order());
-    Ok(Seen(vec![among(&told), charges(many)]))
+    Ok(Observations(vec![among(&responses), charges(many)]))
 }

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use futures_util::{FutureExt, StreamExt, stream::FuturesUnordered};
 
-use super::told::{among, charges};
-use super::{Row, Seen, Side, TestRun};
+use super::client_response::{among, charges};
+use super::{Observations, Row, Side, TestRun};
 use crate::LabError;
 use crate::service::ServiceBehaviour;
 
@@ -22,23 +22,23 @@ pub(super) static ROW: Row = Row {
     script: |stand| script(stand).boxed(),
 };
 
-async fn script(stand: &mut TestRun) -> Result<Seen, LabError> {
+async fn script(stand: &mut TestRun) -> Result<Observations, LabError> {
     stand.desk().hold(stand.order());
     let mut waiting = FuturesUnordered::new();
     waiting.push(tokio::spawn(stand.pay(0)));
     tokio::time::sleep(Duration::from_millis(5)).await;
     waiting.push(tokio::spawn(stand.pay(1)));
     stand.held(1).await?;
-    let mut told = Vec::new();
+    let mut responses = Vec::new();
     if let Some(Some(Ok(loser))) = stand.until_alone(waiting.next()).await {
-        told.push(loser);
+        responses.push(loser);
     }
     stand.let_go().await?;
     while let Some(Ok(answer)) = waiting.next().await {
-        told.push(answer);
+        responses.push(answer);
     }
-    Ok(Seen(vec![
-        among(&told),
+    Ok(Observations(vec![
+        among(&responses),
         charges(stand.desk().charges_for_order(stand.order())),
     ]))
 }

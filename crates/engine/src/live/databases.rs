@@ -13,7 +13,7 @@ use monitor::store_error::StoreError;
 use payments::evidence::Observed;
 use payments::links::LinkColumn;
 use payments::live::{FindingKey, Matches, Problem, RowMatch};
-use payments::time::{Seconds, age, words};
+use payments::time::{Seconds, age, format_duration};
 use provider::HttpProvider;
 use store::postgres::PgStore;
 
@@ -230,7 +230,7 @@ pub async fn matches_with_clock_check(
     if skew > MOST_SKEW {
         let why = format!(
             "the clocks of this machine and the database are {} apart",
-            words(skew)
+            format_duration(skew)
         );
         return Err(StoreError::CannotAnswer { why });
     }

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use super::Persistence;
 use super::databases::Databases;
 use guard::plan::hash_of;
-use payments::live::{KeyFormat, State};
+use payments::live::{KeyFormat, ReconciliationState};
 use provider::HttpProvider;
 use store::postgres::PgStore;
 
@@ -59,16 +59,16 @@ impl Storage {
 
     /// Loads every readable copy of the reconciliation state from the databases and the local
     /// file, oldest first. Another user or machine may have stored a newer copy.
-    pub async fn load(&self, databases: &mut Databases) -> Vec<State> {
+    pub async fn load(&self, databases: &mut Databases) -> Vec<ReconciliationState> {
         let mut copies = self.load_key(&self.key, databases).await;
         if copies.is_empty() {
             copies = self.load_key(&self.earlier_key, databases).await;
         }
-        copies.sort_by_key(State::last_round);
+        copies.sort_by_key(ReconciliationState::last_round);
         copies
     }
 
-    async fn load_key(&self, key: &str, databases: &mut Databases) -> Vec<State> {
+    async fn load_key(&self, key: &str, databases: &mut Databases) -> Vec<ReconciliationState> {
         let Persistence::Stored { directory } = &self.persistence else {
             return Vec::new();
         };
@@ -84,7 +84,7 @@ impl Storage {
         in_databases.chain(in_file).collect()
     }
 
-    pub async fn save(&mut self, databases: &Databases, state: &State) {
+    pub async fn save(&mut self, databases: &Databases, state: &ReconciliationState) {
         let Persistence::Stored { directory } = &self.persistence else {
             return;
         };
@@ -122,7 +122,7 @@ fn file_name(key: &str) -> String {
 
 /// Replaces the state file atomically, so that another run never reads a partial file. Only the
 /// file's owner can read it.
-fn write(directory: &Path, name: &str, state: &State) -> io::Result<()> {
+fn write(directory: &Path, name: &str, state: &ReconciliationState) -> io::Result<()> {
     DirBuilder::new()
         .recursive(true)
         .mode(0o700)

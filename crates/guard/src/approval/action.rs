@@ -2,7 +2,7 @@
 //! database.
 
 use super::request::{ApprovalRequest, ApprovalState, ResumeRequest};
-use crate::plan::{Command, Phrase, Refused, Words, change_for};
+use crate::plan::{Command, OperatorInput, Phrase, Refused, change_for};
 use crate::record_facts::RecordFacts;
 use crate::saved_plan::Summary;
 use payments::environment::Environment;
@@ -47,17 +47,17 @@ const AGAIN: &str = "Nothing was sent. Check the request's current state.";
 pub fn approve(
     request: &ApprovalRequest,
     facts: &RecordFacts,
-    words: &Words,
+    input: &OperatorInput,
     context: &Context,
 ) -> Result<ApprovalAction, Refused> {
     let (phrase, evidence) = ready(request, facts, context)?;
-    if !phrase.is(&words.phrase) {
+    if !phrase.is(&input.phrase) {
         return Err(Refused::new(
             "The confirmation phrase does not match.",
             "Nothing was sent. Type the phrase exactly as shown.",
         ));
     }
-    let mut order = answer(request, "approve", &words.reason, context);
+    let mut order = answer(request, "approve", &input.reason, context);
     order.evidence_id = Some(evidence);
     order.verdict = Some("approved");
     Ok(ApprovalAction::new(order))
@@ -109,12 +109,12 @@ fn ready(
     }
     let asker = Holder::of_operator(&request.operator);
     let (own, evidence) = change_for(facts, context, &asker)?;
-    if own.word() != plan.change.word() || own.parts() != plan.change.parts() {
+    if own.as_str() != plan.change.as_str() || own.parts() != plan.change.parts() {
         return Err(Refused::new(
             format!(
                 "Your own look-up leads to a different step ({}) from the plan ({}).",
-                own.word(),
-                plan.change.word()
+                own.as_str(),
+                plan.change.as_str()
             ),
             "Refuse the request, or look the payment up again.",
         ));
@@ -146,7 +146,7 @@ pub fn withdraw(
 ) -> Result<ApprovalAction, Refused> {
     if request.state != ApprovalState::Waiting {
         return Err(Refused::new(
-            format!("The request is already {}.", request.state.word()),
+            format!("The request is already {}.", request.state.as_str()),
             AGAIN,
         ));
     }
@@ -163,14 +163,14 @@ pub fn withdraw(
 
 /// Withdraws a retry request that no recoverer has claimed. Any operator may do this, because it
 /// cannot cause a charge.
-pub fn withdraw_hand_back(
+pub fn withdraw_retry_request(
     resume: &ResumeRequest,
     reason: &str,
     context: &Context,
 ) -> Result<ApprovalAction, Refused> {
     if !resume.state.is_untaken() {
         return Err(Refused::new(
-            format!("{} is already {}.", resume.number, resume.state.word()),
+            format!("{} is already {}.", resume.number, resume.state.as_str()),
             AGAIN,
         ));
     }
@@ -241,7 +241,7 @@ fn answerable(request: &ApprovalRequest, context: &Context, now: Instant) -> Res
     let same = |a: &str, b: &str| a.trim().eq_ignore_ascii_case(b.trim());
     if request.state != ApprovalState::Waiting {
         return Err(Refused::new(
-            format!("The request is already {}.", request.state.word()),
+            format!("The request is already {}.", request.state.as_str()),
             AGAIN,
         ));
     }

@@ -32,11 +32,11 @@ pub(crate) fn answered(number: ApprovalId, wanted: ApprovalState, after: &Record
     };
     // The requester may have carried out the plan before this check.
     let used = wanted == ApprovalState::Approved && request.state == ApprovalState::Used;
-    let said = request.outcome_text();
+    let message = request.outcome_text();
     if request.state == wanted || used {
-        ReadBack::Yes(said)
+        ReadBack::Yes(message)
     } else {
-        ReadBack::No(said)
+        ReadBack::No(message)
     }
 }
 

@@ -2,8 +2,8 @@
 //!
 //! Unlike a retry, none of them can cause a charge. The service only records what the provider has already said.
 
-use super::hand_back_result::Line;
 use super::request::{DecisionKind, ResumeRequest};
+use super::retry_result::Line;
 use crate::plan_line::ReadBack;
 use crate::record_facts::RecordFacts;
 use payments::ids::ResumeId;
@@ -19,7 +19,7 @@ pub const MOST_DECISIONS: usize = 1_000;
 impl ResumeRequest {
     /// Whether it lets the service call the provider again, which may charge.
     pub fn is_retry(&self) -> bool {
-        self.action == DecisionKind::HandBack
+        self.action == DecisionKind::LetRetry
     }
 
     /// Whether it ends the operation and the service has yet to carry it out.
@@ -38,7 +38,7 @@ impl ResumeRequest {
             DecisionKind::Fail => format!("record {charge} as failed"),
             DecisionKind::Reverse => format!("record {charge} as failed and refunded"),
             DecisionKind::NotCharged => "record the payment as not charged".to_owned(),
-            DecisionKind::HandBack => "retry the payment".to_owned(),
+            DecisionKind::LetRetry => "retry the payment".to_owned(),
         }
     }
 }
@@ -46,7 +46,8 @@ impl ResumeRequest {
 impl RecordFacts {
     /// The decision about this operation that the service has yet to carry out.
     pub fn waiting_decision(&self) -> Option<&ResumeRequest> {
-        self.handed_back().filter(|open| open.waits_for_service())
+        self.requested_retry()
+            .filter(|open| open.waits_for_service())
     }
 
     /// The first decision or retry that was stored after the one with this number.
@@ -91,11 +92,11 @@ pub fn decision_result(decision: &ResumeRequest, after: &RecordFacts) -> Vec<Lin
     vec![
         Line {
             asked: decision.task(),
-            said: payment,
+            reported: payment,
         },
         Line {
             asked: "finish the record".to_owned(),
-            said: finished,
+            reported: finished,
         },
     ]
 }

@@ -6,7 +6,7 @@
 use super::request::{ApprovalRequest, StoredPlan};
 use crate::action::Change;
 use crate::plan::{
-    COMMAND_PART, command_part, finished, finished_uncharged, hash_of, order_part, said_of,
+    COMMAND_PART, command_part, describe_limits, finished, finished_uncharged, hash_of, order_part,
 };
 use crate::plan_line::PlanLine;
 use payments::ids::ProviderRef;
@@ -35,7 +35,7 @@ impl StoredPlan {
         hash_of(&parts) == request.plan_hash
             && self.hash == request.plan_hash
             && parts.starts_with(&named)
-            && self.change.word() == request.action
+            && self.change.as_str() == request.action
             && self.action == request.action
             && self.hashed.ends_with(&self.change.parts())
             && (&record.id, &record.version, record.attempt)
@@ -44,7 +44,7 @@ impl StoredPlan {
  // Where the rows have no amount, the request has that of the charge.
  && (record.money == request.money || (record.money.is_none() && self.change.charge().is_some()))
             && self.command_is_hashed()
-            && self.words_fit(terms)
+            && self.text_matches_change(terms)
     }
 
     /// Whether the command that the approver reads is the one that the hash covers, and there is no other.
@@ -55,14 +55,14 @@ impl StoredPlan {
     }
 
     /// Whether the text that the approver reads belongs to the change.
-    fn words_fit(&self, terms: &OperationTerms) -> bool {
+    fn text_matches_change(&self, terms: &OperationTerms) -> bool {
         let wording = &self.wording;
-        let said = [
+        let message = [
             wording.will_not.as_str(),
             &wording.cannot_undo,
             &wording.if_it_fails,
         ];
-        said == said_of(&self.change, &self.promises) && self.promises_fit(terms)
+        message == describe_limits(&self.change, &self.promises) && self.promises_fit(terms)
     }
 
     /// Whether the promises are those that a plan makes for this change. Only what the provider said is free text.
@@ -94,8 +94,8 @@ impl StoredPlan {
             Change::NotCharged { .. } => {
                 self.promises == finished_uncharged(&self.record, terms, newest)
             }
-            Change::HandBack { .. } => {
-                matches!(self.promises.as_slice(), [PlanLine::HandedBack { .. }])
+            Change::LetRetry { .. } => {
+                matches!(self.promises.as_slice(), [PlanLine::RetryRequested { .. }])
             }
             _ => false,
         }

@@ -48,7 +48,7 @@ impl Plan {
 
 impl Plan {
     /// Returns the expected effects of requesting approval for this plan.
-    pub fn questions(&self, facts: &RecordFacts) -> Vec<PlanLine> {
+    pub fn request_effects(&self, facts: &RecordFacts) -> Vec<PlanLine> {
         let newest = facts.approvals.iter().map(|request| request.number).max();
         vec![
             PlanLine::Asked {

@@ -37,7 +37,7 @@ pub fn approval_needed(
 ) -> Need {
     let always = |why: &str| Need::Yes(format!("{why}, so it always needs approval."));
     let calibration = facts.newest_evidence().and_then(Evidence::calibration);
-    let rests_on_absence = matches!(change, Change::HandBack { .. } | Change::NotCharged { .. });
+    let rests_on_absence = matches!(change, Change::LetRetry { .. } | Change::NotCharged { .. });
     match change.second_person() {
         SecondPerson::Never => Need::No,
         SecondPerson::Always(why)
@@ -171,7 +171,7 @@ pub enum ApprovalState {
 
 impl ApprovalState {
     /// Returns the name that `get_approvals` and the screens use.
-    pub fn word(self) -> &'static str {
+    pub fn as_str(self) -> &'static str {
         self.into()
     }
 }
@@ -243,7 +243,7 @@ pub enum ResumeState {
 
 impl ResumeState {
     /// Returns the name that `get_requests` uses.
-    pub fn word(self) -> &'static str {
+    pub fn as_str(self) -> &'static str {
         self.into()
     }
 
@@ -254,7 +254,7 @@ impl ResumeState {
 
     /// Whether its result was reported. An expired request has none yet, because a recoverer that
     /// claimed it in time may still report one.
-    pub fn is_said(self) -> bool {
+    pub fn is_reported(self) -> bool {
         matches!(self, Self::Finished | Self::Refused | Self::Withdrawn)
     }
 
@@ -286,7 +286,9 @@ pub enum DecisionKind {
     NotCharged,
     /// The service may retry, which is the only kind that can charge.
     #[default]
-    HandBack,
+    #[serde(rename = "hand_back")]
+    #[strum(serialize = "hand_back")]
+    LetRetry,
 }
 
 /// A decision that was left to the service, and what became of it.

@@ -36,12 +36,12 @@ pub struct Broken {
 
 impl fmt::Display for Broken {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let said: Vec<String> = self
+        let message: Vec<String> = self
             .faults
             .iter()
             .map(|fault| sentence(self.id, fault))
             .collect();
-        f.write_str(&said.join("; "))
+        f.write_str(&message.join("; "))
     }
 }
 

@@ -3,9 +3,9 @@
 
 use super::super::action::{Change, ConfirmLevel};
 use super::super::approval::request::{ApprovalRequest, ApprovalState, Need};
-use super::super::approval::{ApprovalAction, withdraw_hand_back};
+use super::super::approval::{ApprovalAction, withdraw_retry_request};
 use super::super::record_facts::RecordFacts;
-use super::{Armed, Command, Plan, Refused, Words, draw};
+use super::{Armed, Command, OperatorInput, Plan, Refused, draw};
 use payments::ids::{Attempt, Holder};
 use payments::policy::Context;
 use payments::record::Record;
@@ -19,23 +19,23 @@ impl Plan {
     pub fn arm(
         self,
         facts: &RecordFacts,
-        words: &Words,
+        input: &OperatorInput,
         context: &Context,
         now: Now,
     ) -> Result<Armed, Refused> {
-        let request = self.approved(facts, words, context)?;
+        let request = self.approved(facts, input, context)?;
         self.still_true(facts, context, now)?;
-        self.accepts_reason(words, &context.policy)?;
-        if self.change.ladder() == ConfirmLevel::Phrase && !self.phrase.is(&words.phrase) {
+        self.accepts_reason(input, &context.policy)?;
+        if self.change.ladder() == ConfirmLevel::Phrase && !self.phrase.is(&input.phrase) {
             return Err(Refused::new(
                 "The confirmation phrase does not match.",
                 "Nothing was sent. Type the phrase exactly as shown.",
             ));
         }
-        let mut order = self.order(words, context);
+        let mut order = self.order(input, context);
         order.approval = request.map(|request| request.number);
         let glass = request.is_some_and(|request| request.state == ApprovalState::Waiting);
-        order.incident = glass.then(|| words.incident.trim().to_owned());
+        order.incident = glass.then(|| input.incident.trim().to_owned());
         Ok(Armed {
             order,
             change: self.change,
@@ -48,7 +48,7 @@ impl Plan {
     pub fn ask(
         self,
         facts: &RecordFacts,
-        words: &Words,
+        input: &OperatorInput,
         context: &Context,
         now: Now,
     ) -> Result<ApprovalAction, Refused> {
@@ -63,19 +63,19 @@ impl Plan {
                 format!(
                     "Request {} for this plan is already {}.",
                     waits.number,
-                    waits.state.word()
+                    waits.state.as_str()
                 ),
                 "Wait for the approver, carry out the approved plan, or withdraw the request.",
             ));
         }
         self.still_true(facts, context, now)?;
-        self.accepts_reason(words, &context.policy)?;
-        let (for_action, plan) = (Some(self.change.word()), Some(Box::new(self.stored())));
+        self.accepts_reason(input, &context.policy)?;
+        let (for_action, plan) = (Some(self.change.as_str()), Some(Box::new(self.stored())));
         Ok(ApprovalAction::new(Command {
             action: "ask",
             for_action,
             plan,
-            ..self.order(words, context)
+            ..self.order(input, context)
         }))
     }
 
@@ -84,7 +84,7 @@ impl Plan {
     pub fn take_back(
         self,
         facts: &RecordFacts,
-        words: &Words,
+        input: &OperatorInput,
         context: &Context,
         now: Now,
     ) -> Result<ApprovalAction, Refused> {
@@ -95,7 +95,7 @@ impl Plan {
             ));
         };
         self.still_true(facts, context, now)?;
-        self.accepts_reason(words, &context.policy)?;
+        self.accepts_reason(input, &context.policy)?;
         let resume = facts
             .resumes
             .iter()
@@ -106,7 +106,7 @@ impl Plan {
                     "Nothing was sent. Check the record again.",
                 )
             })?;
-        withdraw_hand_back(resume, &words.reason, context)
+        withdraw_retry_request(resume, &input.reason, context)
     }
 
     /// Returns the approval of this plan if it needs one, or the waiting request if break-glass
@@ -114,7 +114,7 @@ impl Plan {
     fn approved<'f>(
         &self,
         facts: &'f RecordFacts,
-        words: &Words,
+        input: &OperatorInput,
         context: &Context,
     ) -> Result<Option<&'f ApprovalRequest>, Refused> {
         let Need::Yes(why) = &self.need else {
@@ -133,7 +133,7 @@ impl Plan {
             .break_glass_from
             .filter(|_| matches!(self.change, Change::Adopt { .. }));
         match opens {
-            Some(opens) if facts.at >= opens && !words.incident.trim().is_empty() => {
+            Some(opens) if facts.at >= opens && !input.incident.trim().is_empty() => {
                 Ok(Some(request))
             }
             Some(opens) => Err(Refused::new(
@@ -206,23 +206,27 @@ fn difference(before: &Record, after: &Record) -> String {
         changes.push(format!("record {} -> {}", before.status, after.status));
     }
     if before.attempt != after.attempt {
-        let said = |attempt: Option<Attempt>| {
+        let describe = |attempt: Option<Attempt>| {
             attempt.map_or_else(|| "?".to_owned(), |attempt| attempt.0.to_string())
         };
         changes.push(format!(
             "attempt {} -> {}",
-            said(before.attempt),
-            said(after.attempt)
+            describe(before.attempt),
+            describe(after.attempt)
         ));
     }
     if before.payment_status != after.payment_status {
-        let said = |record: &Record| {
+        let describe = |record: &Record| {
             record
                 .payment_status
                 .as_ref()
                 .map_or_else(|| "?".to_owned(), ToString::to_string)
         };
-        changes.push(format!("payment {} -> {}", said(before), said(after)));
+        changes.push(format!(
+            "payment {} -> {}",
+            describe(before),
+            describe(after)
+        ));
     }
     if before.lease != after.lease {
         let holder = after.lease.holder.as_ref().map_or("nobody", Holder::as_str);

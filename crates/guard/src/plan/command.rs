@@ -3,7 +3,7 @@
 use serde::Serialize;
 
 use super::expect::Expect;
-use super::{Plan, Words, promised_command};
+use super::{OperatorInput, Plan, promised_command};
 use crate::action::{Basis, Change};
 use crate::approval::StoredPlan;
 use payments::application::CommandLine;
@@ -117,18 +117,23 @@ impl Command {
 }
 
 impl Plan {
-    pub(super) fn order(&self, words: &Words, context: &Context) -> Command {
+    pub(super) fn order(&self, input: &OperatorInput, context: &Context) -> Command {
         let (expect, failure_reason) = self.expected();
         let mut order = Command {
             version: self.record.version.clone(),
             attempt: self.attempt,
             plan_hash: self.hash.clone(),
-            ticket: words.ticket.trim().to_owned(),
+            ticket: input.ticket.trim().to_owned(),
             expect,
             failure_reason,
             command: promised_command(&self.promises).cloned(),
-            owner: Some(words.owner.trim().to_owned()).filter(|owner| !owner.is_empty()),
-            ..Command::new(self.change.word(), &self.record.id, &words.reason, context)
+            owner: Some(input.owner.trim().to_owned()).filter(|owner| !owner.is_empty()),
+            ..Command::new(
+                self.change.as_str(),
+                &self.record.id,
+                &input.reason,
+                context,
+            )
         };
         match self.change.claim().map(|claim| claim.basis) {
             Some(Basis::Charge(evidence, _)) => order.evidence_id = Some(evidence),

@@ -25,22 +25,25 @@ use payments::time::{self, Instant, Now};
 const HASH_FORMAT: &str = "0.2.0";
 
 /// Returns the recovery table's decision about a record for the current operator.
-pub fn step_of(dossier: &RecordFacts, context: &Context) -> Decision {
-    step_for(dossier, context, &context.holder(), dossier.at)
+pub fn step_of(record_facts: &RecordFacts, context: &Context) -> Decision {
+    step_for(record_facts, context, &context.holder(), record_facts.at)
 }
 
 /// The same, for `holder` at `now` by the database's clock.
 pub fn step_for(
-    dossier: &RecordFacts,
+    record_facts: &RecordFacts,
     context: &Context,
     holder: &Holder,
     now: Instant,
 ) -> Decision {
-    let (terms, policy) = (context.terms_of(&dossier.detail.record), &context.policy);
+    let (terms, policy) = (
+        context.terms_of(&record_facts.detail.record),
+        &context.policy,
+    );
     recovery::next_step(
-        &dossier.detail,
-        &dossier.evidence,
-        &dossier.told(),
+        &record_facts.detail,
+        &record_facts.evidence,
+        &record_facts.reported(),
         holder,
         policy,
         &terms,
@@ -51,12 +54,14 @@ pub fn step_for(
 /// Returns the change that a resume by `holder` would make, based on this operator's own look-up,
 /// and the id of that look-up.
 pub(crate) fn change_for(
-    dossier: &RecordFacts,
+    record_facts: &RecordFacts,
     context: &Context,
     holder: &Holder,
 ) -> Result<(Change, EvidenceId), Refused> {
-    let (change, _) = resume(dossier, context, holder)?;
-    let evidence = dossier.newest_evidence().and_then(|evidence| evidence.id);
+    let (change, _) = resume(record_facts, context, holder)?;
+    let evidence = record_facts
+        .newest_evidence()
+        .and_then(|evidence| evidence.id);
     let evidence = evidence
         .ok_or_else(|| Refused::new("Your look-up is not stored.", "Look the payment up again."))?;
     Ok((change, evidence))
@@ -65,28 +70,31 @@ pub(crate) fn change_for(
 /// Draws up a plan for a request, or says why there is none.
 pub fn draw(
     request: Request,
-    dossier: &RecordFacts,
+    record_facts: &RecordFacts,
     context: &Context,
     now: Now,
 ) -> Result<Plan, Refused> {
     let (change, promises) = match request {
-        Request::LookUp => look_up(dossier)?,
-        Request::Resume => resume(dossier, context, &context.holder())?,
-        Request::Hold => hold(dossier, context)?,
-        Request::Release => release(dossier)?,
-        Request::Withdraw => withdraw(dossier)?,
-        Request::Note => (Change::Note, vec![written("note", &Change::Note, dossier)]),
-        Request::HandOver => (
-            Change::HandOver,
+        Request::LookUp => look_up(record_facts)?,
+        Request::Resume => resume(record_facts, context, &context.holder())?,
+        Request::Hold => hold(record_facts, context)?,
+        Request::Release => release(record_facts)?,
+        Request::Withdraw => withdraw(record_facts)?,
+        Request::Note => (
+            Change::Note,
+            vec![written("note", &Change::Note, record_facts)],
+        ),
+        Request::Escalate => (
+            Change::Escalate,
             vec![written(
                 "new owner and the note",
-                &Change::HandOver,
-                dossier,
+                &Change::Escalate,
+                record_facts,
             )],
         ),
     };
-    let record = dossier.detail.record.clone();
-    let latest = dossier.newest_evidence();
+    let record = record_facts.detail.record.clone();
+    let latest = record_facts.newest_evidence();
     // The database checks the first seven parts against the command, and the change's own parts
     // come last. The hash covers the result of the look-up and not its id, so a repeated look-up
     // with the same result gives the same plan.
@@ -97,20 +105,20 @@ pub fn draw(
         record
             .attempt
             .map_or_else(|| "?".to_owned(), |attempt| attempt.0.to_string()),
-        change.word().to_owned(),
+        change.as_str().to_owned(),
         context.environment.name.clone(),
         context.operator.to_string(),
         context.role.clone(),
         HASH_FORMAT.to_owned(),
-        latest.map_or_else(|| "no look-up".to_owned(), said),
+        latest.map_or_else(|| "no look-up".to_owned(), reported),
     ];
     hashed.extend(order_part(&record));
     hashed.extend(command_part(&promises));
     hashed.extend(change.parts());
     let hash = hash_of(&hashed.iter().map(String::as_str).collect::<Vec<&str>>());
-    let need = approval_needed(&change, dossier, &context.environment, &context.policy);
+    let need = approval_needed(&change, record_facts, &context.environment, &context.policy);
     let phrase = Phrase::new(&context.environment, &record, &hash);
-    let wording = wording(&change, &promises, dossier);
+    let wording = wording(&change, &promises, record_facts);
     Ok(Plan {
         request,
         change,
@@ -134,11 +142,11 @@ pub(crate) fn order_part(record: &Record) -> Option<String> {
     Some(format!("order {order}"))
 }
 
-fn written(what: &str, change: &Change, dossier: &RecordFacts) -> PlanLine {
+fn written(what: &str, change: &Change, record_facts: &RecordFacts) -> PlanLine {
     PlanLine::Written {
         what: what.to_owned(),
-        action: change.word().to_owned(),
-        after: dossier.at,
+        action: change.as_str().to_owned(),
+        after: record_facts.at,
     }
 }
 
@@ -146,7 +154,7 @@ type Drawn = Result<(Change, Vec<PlanLine>), Refused>;
 
 /// Returns the result of a look-up as it goes into a plan's hash, without details that vary between
 /// equal results. The texts must not change.
-pub(super) fn said(evidence: &Evidence) -> String {
+pub(super) fn reported(evidence: &Evidence) -> String {
     match &evidence.outcome {
         LookupOutcome::Found { .. } => {
             let mut charges: Vec<String> = evidence
@@ -157,7 +165,7 @@ pub(super) fn said(evidence: &Evidence) -> String {
                         minor.map_or_else(|| "?".to_owned(), |minor| minor.to_string())
                     };
                     let (captured, refunded) = (sum(hit.money.captured), sum(hit.money.refunded));
-                    let (name, class) = (&hit.provider_ref, hit.class.word());
+                    let (name, class) = (&hit.provider_ref, hit.class.as_str());
                     format!(
                         "{name} {class} {} {captured} {refunded} {}",
                         hit.money.amount, hit.money.currency
@@ -179,8 +187,8 @@ pub(super) fn said(evidence: &Evidence) -> String {
     }
 }
 
-fn look_up(dossier: &RecordFacts) -> Drawn {
-    let Some(provider) = &dossier.detail.record.provider else {
+fn look_up(record_facts: &RecordFacts) -> Drawn {
+    let Some(provider) = &record_facts.detail.record.provider else {
         return Err(Refused::new(
             "The provider of this payment is not known.",
             "Set it in unstuck.toml (see docs/your-provider.md), or escalate the record.",
@@ -191,7 +199,7 @@ fn look_up(dossier: &RecordFacts) -> Drawn {
             provider: provider.to_string(),
         },
         PlanLine::EvidenceKept {
-            newest: dossier
+            newest: record_facts
                 .evidence
                 .iter()
                 .filter_map(|evidence| evidence.id)
@@ -203,9 +211,9 @@ fn look_up(dossier: &RecordFacts) -> Drawn {
 
 /// Refuses while a retry request or decision is unclaimed, because a recoverer may claim it at any
 /// moment.
-fn not_handed_back(dossier: &RecordFacts) -> Result<(), Refused> {
-    let Some(resume) = dossier
-        .handed_back()
+fn no_open_retry_request(record_facts: &RecordFacts) -> Result<(), Refused> {
+    let Some(resume) = record_facts
+        .requested_retry()
         .filter(|resume| resume.state.is_untaken())
     else {
         return Ok(());
@@ -236,10 +244,10 @@ fn not_handed_back(dossier: &RecordFacts) -> Result<(), Refused> {
     ))
 }
 
-fn resume(dossier: &RecordFacts, context: &Context, holder: &Holder) -> Drawn {
-    not_handed_back(dossier)?;
-    let record = &dossier.detail.record;
-    let terms = &dossier.detail.terms;
+fn resume(record_facts: &RecordFacts, context: &Context, holder: &Holder) -> Drawn {
+    no_open_retry_request(record_facts)?;
+    let record = &record_facts.detail.record;
+    let terms = &record_facts.detail.terms;
     let payment = || match (&record.payment, terms.payment_row) {
         (None, PaymentRow::First) => Err(Refused::new(
             "The payment of this record is not known.",
@@ -250,11 +258,11 @@ fn resume(dossier: &RecordFacts, context: &Context, holder: &Holder) -> Drawn {
     // Builds the lines that finish the payment with a charge. `what` is shown before the charge's
     // id.
     let ends = |charge: &Observed, what: &str, status: PaymentStatus| {
-        let (evidence, asked_at) = own_look_up(dossier, context)?;
-        let said = format!("look-up at {} found {what}", time::clock(asked_at));
+        let (evidence, asked_at) = own_look_up(record_facts, context)?;
+        let reported = format!("look-up at {} found {what}", time::clock(asked_at));
         let found = PlanLine::NoCharge {
             provider_ref: charge.provider_ref.clone(),
-            said,
+            reported,
         };
         Ok::<_, Refused>((
             evidence,
@@ -265,7 +273,7 @@ fn resume(dossier: &RecordFacts, context: &Context, holder: &Holder) -> Drawn {
                 found,
                 status,
                 &charge.provider_ref,
-                dossier.newest_decision(),
+                record_facts.newest_decision(),
             ),
         ))
     };
@@ -274,14 +282,14 @@ fn resume(dossier: &RecordFacts, context: &Context, holder: &Holder) -> Drawn {
     let other_mode = if context.environment.kind == EnvironmentKind::Production {
         Some(Mode::Test)
     } else {
-        dossier
+        record_facts
             .detail
             .terms
             .staging_charges
             .is_test()
             .then_some(Mode::Live)
     };
-    match step_for(dossier, context, holder, dossier.at).step {
+    match step_for(record_facts, context, holder, record_facts.at).step {
         Step::Adopt { charge }
         | Step::FinishAsFailed { charge, .. }
         | Step::FinishAsReversed { charge }
@@ -299,11 +307,11 @@ fn resume(dossier: &RecordFacts, context: &Context, holder: &Holder) -> Drawn {
         }
         Step::Adopt { charge } => {
             let money = charge.money();
-            let what = format!("{} {money} as", charge.class.word());
+            let what = format!("{} {money} as", charge.class.as_str());
             let (evidence, payment, mut promises) = ends(&charge, &what, PaymentStatus::Succeeded)?;
-            let instruction = Instruction::to_record(&dossier.detail, &charge);
+            let instruction = Instruction::to_record(&record_facts.detail, &charge);
             if let Some(command) = instruction.and_then(|instruction| instruction.command) {
-                let newest = dossier.newest_decision();
+                let newest = record_facts.newest_decision();
                 promises.push(PlanLine::RunCommand { command, newest });
             }
             Ok((
@@ -342,14 +350,14 @@ fn resume(dossier: &RecordFacts, context: &Context, holder: &Holder) -> Drawn {
                 promises,
             ))
         }
-        Step::HandBack => {
-            not_taken_up(dossier)?;
-            let (proof, terms) = absence(dossier, context)?;
-            let promises = vec![PlanLine::HandedBack {
-                newest: dossier.newest_decision(),
+        Step::LetRetry => {
+            not_taken_up(record_facts)?;
+            let (proof, terms) = absence(record_facts, context)?;
+            let promises = vec![PlanLine::RetryRequested {
+                newest: record_facts.newest_decision(),
             }];
             Ok((
-                Change::HandBack {
+                Change::LetRetry {
                     proof,
                     payment: payment()?,
                     money: record.money.clone(),
@@ -359,7 +367,7 @@ fn resume(dossier: &RecordFacts, context: &Context, holder: &Holder) -> Drawn {
             ))
         }
         Step::FinishAsNotCharged => {
-            let (proof, terms) = absence(dossier, context)?;
+            let (proof, terms) = absence(record_facts, context)?;
             let change = Change::NotCharged {
                 proof,
                 payment: payment()?,
@@ -368,11 +376,15 @@ fn resume(dossier: &RecordFacts, context: &Context, holder: &Holder) -> Drawn {
             };
             Ok((
                 change,
-                finished_uncharged(record, &dossier.detail.terms, dossier.newest_decision()),
+                finished_uncharged(
+                    record,
+                    &record_facts.detail.terms,
+                    record_facts.newest_decision(),
+                ),
             ))
         }
         Step::LookUpFirst { why } => Err(Refused::new(why, "Look the payment up first.")),
-        Step::Wait { why, look_again } if look_again <= dossier.at => {
+        Step::Wait { why, look_again } if look_again <= record_facts.at => {
             Err(Refused::new(why, "Look the payment up again now."))
         }
         Step::Wait { why, look_again } => Err(Refused::new(
@@ -391,8 +403,11 @@ fn resume(dossier: &RecordFacts, context: &Context, holder: &Holder) -> Drawn {
 }
 
 /// Returns the id and time of the latest look-up, which must be stored and be this operator's own.
-fn own_look_up(dossier: &RecordFacts, context: &Context) -> Result<(EvidenceId, Instant), Refused> {
-    let latest = dossier.newest_evidence();
+fn own_look_up(
+    record_facts: &RecordFacts,
+    context: &Context,
+) -> Result<(EvidenceId, Instant), Refused> {
+    let latest = record_facts.newest_evidence();
     if let Some(theirs) = latest.filter(|evidence| evidence.operator != context.operator) {
         return Err(Refused::new(
             format!("The latest look-up was made by {}.", theirs.operator),
@@ -410,10 +425,10 @@ fn own_look_up(dossier: &RecordFacts, context: &Context) -> Result<(EvidenceId, 
 }
 
 /// Refuses a retry while a recoverer has claimed an earlier one, or while the record is held.
-fn not_taken_up(dossier: &RecordFacts) -> Result<(), Refused> {
-    if let Some(resume) = dossier.handed_back() {
+fn not_taken_up(record_facts: &RecordFacts) -> Result<(), Refused> {
+    if let Some(resume) = record_facts.requested_retry() {
         let worker = resume.worker.as_deref().unwrap_or("a recoverer");
-        let (state, end) = (resume.state.word(), time::clock(resume.not_after));
+        let (state, end) = (resume.state.as_str(), time::clock(resume.not_after));
         return Err(Refused::new(
             format!(
                 "{} is {state} by {worker}, which has not reported a result and may have \
@@ -423,7 +438,7 @@ fn not_taken_up(dossier: &RecordFacts) -> Result<(), Refused> {
             format!("Look the payment up again. Another retry is possible after {end}."),
         ));
     }
-    if dossier.detail.record.lease.is_live(dossier.at) {
+    if record_facts.detail.record.lease.is_live(record_facts.at) {
         return Err(Refused::new(
             "You have a hold on this record, so the recoverer could not claim it.",
             "Release the hold, look the payment up again, then resume.",
@@ -434,15 +449,15 @@ fn not_taken_up(dossier: &RecordFacts) -> Result<(), Refused> {
 
 /// Returns the two stored look-ups that prove that there is no charge, and the limits on the
 /// provider key.
-fn absence(dossier: &RecordFacts, context: &Context) -> Result<(Proof, KeyTerms), Refused> {
-    own_look_up(dossier, context)?;
-    let terms = context.terms_of(&dossier.detail.record);
+fn absence(record_facts: &RecordFacts, context: &Context) -> Result<(Proof, KeyTerms), Refused> {
+    own_look_up(record_facts, context)?;
+    let terms = context.terms_of(&record_facts.detail.record);
     let proof = recovery::proof_of_absence(
-        &dossier.detail,
-        &dossier.evidence,
+        &record_facts.detail,
+        &record_facts.evidence,
         &context.policy,
         &terms,
-        dossier.at,
+        record_facts.at,
     )
     .and_then(|(first, latest)| {
         Some(Proof {
@@ -473,9 +488,9 @@ fn absence(dossier: &RecordFacts, context: &Context) -> Result<(Proof, KeyTerms)
     ))
 }
 
-fn hold(dossier: &RecordFacts, context: &Context) -> Drawn {
-    not_handed_back(dossier)?;
-    let record = &dossier.detail.record;
+fn hold(record_facts: &RecordFacts, context: &Context) -> Drawn {
+    no_open_retry_request(record_facts)?;
+    let record = &record_facts.detail.record;
 
     let me = context.holder();
     if record.status != RecordStatus::Processing {
@@ -487,7 +502,7 @@ fn hold(dossier: &RecordFacts, context: &Context) -> Drawn {
             "Close this menu.",
         ));
     }
-    if record.lease.is_live(dossier.at) && record.lease.holder.as_ref() != Some(&me) {
+    if record.lease.is_live(record_facts.at) && record.lease.holder.as_ref() != Some(&me) {
         let until = record
             .lease
             .until
@@ -498,8 +513,8 @@ fn hold(dossier: &RecordFacts, context: &Context) -> Drawn {
         ));
     }
     let length = context.policy.hold_max;
-    outlives_the_key(dossier, context, length)?;
-    let promises = match dossier.detail.terms.hold {
+    outlives_the_key(record_facts, context, length)?;
+    let promises = match record_facts.detail.terms.hold {
         HoldKind::Lease => {
             let taken = record.attempt.map(|from| PlanLine::LeaseTaken { from });
             taken
@@ -510,7 +525,7 @@ fn hold(dossier: &RecordFacts, context: &Context) -> Drawn {
         HoldKind::Advisory { .. } => vec![PlanLine::AdvisoryHold {
             holder: me,
             length,
-            direct_writes: dossier.detail.terms.direct_writes.clone(),
+            direct_writes: record_facts.detail.terms.direct_writes.clone(),
         }],
     };
     Ok((Change::Hold { length }, promises))
@@ -519,11 +534,11 @@ fn hold(dossier: &RecordFacts, context: &Context) -> Drawn {
 /// Refuses a hold that would outlast the provider key, because a retry after that would be a new
 /// charge. A key that has already expired is no obstacle.
 fn outlives_the_key(
-    dossier: &RecordFacts,
+    record_facts: &RecordFacts,
     context: &Context,
     length: time::Seconds,
 ) -> Result<(), Refused> {
-    let record = &dossier.detail.record;
+    let record = &record_facts.detail.record;
     let (Some(retention), Some(first_use)) =
         (context.terms_of(record).key_retention, record.first_key_use)
     else {
@@ -531,7 +546,7 @@ fn outlives_the_key(
     };
     let end = retention.after(first_use);
     let edge = context.policy.key_margin.before(end);
-    if dossier.at >= end || length.after(dossier.at) <= edge {
+    if record_facts.at >= end || length.after(record_facts.at) <= edge {
         return Ok(());
     }
     Err(Refused::new(
@@ -544,9 +559,9 @@ fn outlives_the_key(
     ))
 }
 
-fn release(dossier: &RecordFacts) -> Drawn {
-    let lease = &dossier.detail.record.lease;
-    let held = lease.is_live(dossier.at)
+fn release(record_facts: &RecordFacts) -> Drawn {
+    let lease = &record_facts.detail.record.lease;
+    let held = lease.is_live(record_facts.at)
         && lease
             .holder
             .as_ref()
@@ -557,15 +572,15 @@ fn release(dossier: &RecordFacts) -> Drawn {
             "There is nothing to release.",
         ));
     }
-    let promise = match dossier.detail.terms.hold {
+    let promise = match record_facts.detail.terms.hold {
         HoldKind::Lease => PlanLine::LeaseFree,
         HoldKind::Advisory { .. } => PlanLine::AdvisoryHoldEnds,
     };
     Ok((Change::Release, vec![promise]))
 }
 
-fn withdraw(dossier: &RecordFacts) -> Drawn {
-    let Some(resume) = dossier.handed_back() else {
+fn withdraw(record_facts: &RecordFacts) -> Drawn {
+    let Some(resume) = record_facts.requested_retry() else {
         return Err(Refused::new(
             "This record has no open retry request or decision.",
             "There is nothing to withdraw.",
@@ -596,28 +611,28 @@ fn withdraw(dossier: &RecordFacts) -> Drawn {
     Ok((Change::Withdraw { resume: number }, vec![promise]))
 }
 
-fn wording(change: &Change, promises: &[PlanLine], dossier: &RecordFacts) -> Wording {
-    let record = &dossier.detail.record;
+fn wording(change: &Change, promises: &[PlanLine], record_facts: &RecordFacts) -> Wording {
+    let record = &record_facts.detail.record;
     let mut relies_on = vec![format!("record at version {}", record.version.short())];
-    if let Some(evidence) = dossier.newest_evidence() {
+    if let Some(evidence) = record_facts.newest_evidence() {
         let name = evidence.id.map_or_else(
             || "a look-up that is not stored".to_owned(),
             |id| id.to_string(),
         );
-        let age = time::words(time::age(evidence.started_at, dossier.at));
-        relies_on.push(format!("{name} ({}, {age} old)", evidence.outcome.word()));
+        let age = time::format_duration(time::age(evidence.started_at, record_facts.at));
+        relies_on.push(format!("{name} ({}, {age} old)", evidence.outcome.as_str()));
     }
-    let said = if matches!(change, Change::Withdraw { .. }) && dossier.waiting_decision().is_some()
-    {
-        [
-            "no charge, no refund, no change to the record or payment",
-            "deciding again needs a new look-up and a new plan",
-            "the decision is unchanged; check its state again",
-        ]
-    } else {
-        said_of(change, promises)
-    };
-    let [will_not, cannot_undo, if_it_fails] = said.map(ToOwned::to_owned);
+    let reported =
+        if matches!(change, Change::Withdraw { .. }) && record_facts.waiting_decision().is_some() {
+            [
+                "no charge, no refund, no change to the record or payment",
+                "deciding again needs a new look-up and a new plan",
+                "the decision is unchanged; check its state again",
+            ]
+        } else {
+            describe_limits(change, promises)
+        };
+    let [will_not, cannot_undo, if_it_fails] = reported.map(ToOwned::to_owned);
     Wording {
         relies_on,
         will_not,
@@ -630,7 +645,7 @@ fn wording(change: &Change, promises: &[PlanLine], dossier: &RecordFacts) -> Wor
 ///
 /// An approver's console compares a stored plan with these texts. Changing one for a step that can
 /// need approval makes the stored requests for that step fail the check.
-pub(crate) fn said_of(change: &Change, promises: &[PlanLine]) -> [&'static str; 3] {
+pub(crate) fn describe_limits(change: &Change, promises: &[PlanLine]) -> [&'static str; 3] {
     if promised_command(promises).is_some() {
         return [
             "unstuck sends no charge and no refund, and writes none of your rows; the command is your own code",
@@ -652,7 +667,7 @@ pub(crate) fn said_of(change: &Change, promises: &[PlanLine]) -> [&'static str; 
             "the final state: a wrong result is corrected by a refund or a new entry, never by erasing",
             "nothing is written: one transaction, all or none; safe to plan again",
         ],
-        Change::HandBack { .. } => [
+        Change::LetRetry { .. } => [
             "no new key, no refund, no record removed; the console itself charges nothing",
             "a charge the recoverer makes is only given back by a refund",
             "the record stays as it is",
@@ -667,7 +682,7 @@ pub(crate) fn said_of(change: &Change, promises: &[PlanLine]) -> [&'static str; 
             "nothing: a hold expires by itself and can be released",
             "the lease is unchanged",
         ],
-        Change::Note | Change::HandOver => [
+        Change::Note | Change::Escalate => [
             "nothing is sent to the provider; the record and payment are unchanged",
             "the text stays in the audit log permanently",
             "nothing is written",

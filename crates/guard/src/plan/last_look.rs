@@ -1,7 +1,7 @@
 //! The final check with the provider, between the confirmation and the change. No database lock can
 //! detect a refund or a late charge.
 
-use super::draw::said;
+use super::draw::reported;
 use super::{Armed, Command};
 use crate::action::Change;
 use payments::evidence::{Absence, Evidence, LookupOutcome, Observed};
@@ -18,7 +18,7 @@ impl Armed {
                     .iter()
                     .any(|then| has_same_owner(then, now))
             };
-            said(before) == said(last_look)
+            reported(before) == reported(last_look)
                 && last_look.deciding_charges().into_iter().all(is_known)
                 && gaps(before) == gaps(last_look)
         })
@@ -43,7 +43,7 @@ impl Armed {
             .map(|incident| format!(", break-glass {incident}"))
             .unwrap_or_default();
         let look_up = Command::new(
-            Change::LookUp.word(),
+            Change::LookUp.as_str(),
             &id,
             &format!("[stops {action}{glass}] {reason}"),
             context,

@@ -23,17 +23,17 @@ impl PlanLine {
             Self::AskProvider { .. } => after.evidence.first().map_or_else(
                 || ReadBack::NotKnown("no look-up is stored".to_owned()),
                 |latest| {
-                    let said = format!(
+                    let message = format!(
                         "{} at {}",
-                        latest.outcome.word(),
+                        latest.outcome.as_str(),
                         time::clock(latest.started_at)
                     );
                     match &latest.outcome {
                         LookupOutcome::Found { .. } | LookupOutcome::NotFound { .. } => {
-                            ReadBack::Yes(said)
+                            ReadBack::Yes(message)
                         }
                         // The provider was asked, but the outcome is still not known.
-                        LookupOutcome::Unreachable { .. } => ReadBack::NotKnown(said),
+                        LookupOutcome::Unreachable { .. } => ReadBack::NotKnown(message),
                     }
                 },
             ),
@@ -128,7 +128,7 @@ impl PlanLine {
                 (Some(now), _) => ReadBack::No(format!("payment is {now}")),
                 (None, _) => ReadBack::NotKnown("the payment could not be read".to_owned()),
             },
-            Self::HandedBack { newest } => {
+            Self::RetryRequested { newest } => {
                 let made = after
                     .resumes
                     .iter()
@@ -137,7 +137,7 @@ impl PlanLine {
                     Some(resume) => ReadBack::Yes(format!(
                         "{}: {} since {}, until {}",
                         resume.number,
-                        resume.state.word(),
+                        resume.state.as_str(),
                         time::clock(resume.state_at),
                         time::clock(resume.not_after)
                     )),
@@ -150,7 +150,7 @@ impl PlanLine {
                         "{resume} withdrawn at {}",
                         time::clock(seen.state_at)
                     )),
-                    Some(seen) => ReadBack::No(format!("{resume} is {}", seen.state.word())),
+                    Some(seen) => ReadBack::No(format!("{resume} is {}", seen.state.as_str())),
                     None => ReadBack::NotKnown(format!("{resume} is no longer listed")),
                 }
             }
@@ -189,7 +189,7 @@ fn decided(after: &RecordFacts, newest: Option<ResumeId>) -> ReadBack {
     let state = if decision.state.is_open() {
         WAITING_FOR_SERVICE
     } else {
-        decision.state.word()
+        decision.state.as_str()
     };
     ReadBack::Yes(format!("stored as {}, {state}", decision.number))
 }

@@ -43,7 +43,9 @@ impl Completion {
             Self::NotKnown(not_known.join("; "))
         } else if let Some(decision) = stored_decision(promises, after) {
             Self::of_decision(decision, command_end.as_deref(), after)
-        } else if in_progress && promises_line(|line| matches!(line, PlanLine::HandedBack { .. })) {
+        } else if in_progress
+            && promises_line(|line| matches!(line, PlanLine::RetryRequested { .. }))
+        {
             Self::WaitingForService(format!(
                 "Your service may now retry, and may charge ({}).",
                 confirmed.join("; ")
@@ -107,7 +109,7 @@ impl Completion {
             | ResumeState::Withdrawn
             | ResumeState::Expired => Self::Contradicted(format!(
                 "decision {number} is {}, and the record is {}",
-                decision.state.word(),
+                decision.state.as_str(),
                 after.detail.record.status
             )),
         }

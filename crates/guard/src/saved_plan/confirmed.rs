@@ -4,7 +4,7 @@ use super::summary::total;
 use super::{Origin, PlanId, SavedPlan, SavedStep};
 use crate::action::Request;
 use crate::approval::{ApprovalAction, ApprovalProgress, ApprovalRequest, ApprovalState};
-use crate::plan::{Armed, Phrase, Refused, Words, draw, letters};
+use crate::plan::{Armed, OperatorInput, Phrase, Refused, draw, letters};
 use crate::record_facts::RecordFacts;
 use payments::policy::{Context, Policy};
 use payments::time::{self, Instant, Now};
@@ -17,7 +17,7 @@ const PLAN_AGAIN: &str = "Nothing was changed. Make a new plan.";
 pub struct Confirmed {
     id: PlanId,
     plan: SavedPlan,
-    words: Words,
+    operator_input: OperatorInput,
     /// Set if the plan had expired when it was confirmed.
     expired_at: Option<Instant>,
 }
@@ -45,8 +45,8 @@ impl SavedPlan {
     }
 
     /// Checks the reason and the ticket that all steps share.
-    pub fn accepts_reason(words: &Words, policy: &Policy) -> Result<(), Refused> {
-        let letters = letters(&words.reason);
+    pub fn accepts_reason(input: &OperatorInput, policy: &Policy) -> Result<(), Refused> {
+        let letters = letters(&input.reason);
         if letters < policy.reason_min {
             return Err(Refused::new(
                 format!(
@@ -56,7 +56,7 @@ impl SavedPlan {
                 "Describe what you observed, not the action.",
             ));
         }
-        if !policy.ticket_pattern.accepts(words.ticket.trim()) {
+        if !policy.ticket_pattern.accepts(input.ticket.trim()) {
             return Err(Refused::new(
                 "The ticket is not a valid incident or ticket id.",
                 "Enter an id such as INC-2291.",
@@ -70,13 +70,13 @@ impl SavedPlan {
     pub fn confirm_by_id(
         self,
         id: PlanId,
-        words: Words,
+        operator_input: OperatorInput,
         here: &Origin,
         context: &Context,
         now: Now,
     ) -> Result<Confirmed, Refused> {
         self.check_origin(here)?;
-        Self::accepts_reason(&words, &context.policy)?;
+        Self::accepts_reason(&operator_input, &context.policy)?;
         if !self.has_id(&id) {
             return Err(Refused::new("The plan does not match its id.", PLAN_AGAIN));
         }
@@ -84,7 +84,7 @@ impl SavedPlan {
         Ok(Confirmed {
             id,
             plan: self,
-            words,
+            operator_input,
             expired_at,
         })
     }
@@ -93,11 +93,11 @@ impl SavedPlan {
     /// to each step, as with [`Self::confirm_by_id`].
     pub fn confirm_by_phrase(
         self,
-        words: Words,
+        input: OperatorInput,
         context: &Context,
         now: Now,
     ) -> Result<Confirmed, Refused> {
-        if !self.phrase(context).is(&words.phrase) {
+        if !self.phrase(context).is(&input.phrase) {
             return Err(Refused::new(
                 "The confirmation phrase does not match.",
                 "Nothing was sent. Type the phrase exactly as shown.",
@@ -107,7 +107,7 @@ impl SavedPlan {
             .encode()
             .map_err(|why| Refused::new(format!("The plan has no id: {why}."), PLAN_AGAIN))?;
         let here = self.origin.clone();
-        self.confirm_by_id(id, words, &here, context, now)
+        self.confirm_by_id(id, input, &here, context, now)
     }
 }
 
@@ -167,9 +167,9 @@ impl Confirmed {
             return Err(Refused::new(why, PLAN_AGAIN));
         }
         let is_group = self.plan.steps.len() > 1;
-        let tagged = Words {
-            reason: self.id.tag(&self.words.reason),
-            ..self.words.clone()
+        let tagged = OperatorInput {
+            reason: self.id.tag(&self.operator_input.reason),
+            ..self.operator_input.clone()
         };
         match plan.standing(facts, context) {
             ApprovalProgress::Waits(request) => return Ok(Next::AwaitApproval(request)),
@@ -187,11 +187,15 @@ impl Confirmed {
             ApprovalProgress::Approved(_) => {}
         }
         // The confirmation of the whole plan covers this step's hash, and so its phrase.
-        let words = Words {
+        let input = OperatorInput {
             phrase: plan.phrase().shown().to_owned(),
-            ..if is_group { tagged } else { self.words.clone() }
+            ..if is_group {
+                tagged
+            } else {
+                self.operator_input.clone()
+            }
         };
-        Ok(Next::Act(Box::new(plan.arm(facts, &words, context, now)?)))
+        Ok(Next::Act(Box::new(plan.arm(facts, &input, context, now)?)))
     }
 
     fn check_not_expired(&self, start: Start) -> Result<(), Refused> {

@@ -51,7 +51,7 @@ impl fmt::Display for Progress {
             self.all
         )?;
         match self.left {
-            Some(left) => write!(f, ", about {} left", time::words(left)),
+            Some(left) => write!(f, ", about {} left", time::format_duration(left)),
             None => Ok(()),
         }
     }

@@ -113,7 +113,7 @@ impl Proposal {
             | Step::Adopt { .. }
             | Step::FinishAsFailed { .. }
             | Step::FinishAsReversed { .. }
-            | Step::HandBack
+            | Step::LetRetry
             | Step::FinishAsNotCharged => ("refuse", refused.to_string()),
         };
         Self::unplanned(facts.detail.record, step, why)
@@ -165,7 +165,7 @@ impl Proposal {
         };
         Self {
             record: record.clone(),
-            step: change.word(),
+            step: change.as_str(),
             why: format!("{}.", promises.join("; ")),
             charge: change.charge().cloned(),
             approval: plan.need().clone(),
@@ -174,7 +174,7 @@ impl Proposal {
             awaits_payment: false,
             planned: Some(SavedStep {
                 id: record.id.clone(),
-                step: change.word().to_owned(),
+                step: change.as_str().to_owned(),
                 version: record.version.clone(),
                 order: record.order.clone(),
                 named_order: None,

@@ -4,7 +4,7 @@ use serde::{Deserialize, Serialize};
 
 use super::summary::{Subtotal, Summary, total};
 use crate::approval::{self, ApprovalAction, ApprovalRequest, ApprovalState};
-use crate::plan::{Phrase, Refused, Words};
+use crate::plan::{OperatorInput, Phrase, Refused};
 use crate::record_facts::RecordFacts;
 use payments::policy::Context;
 
@@ -85,10 +85,10 @@ impl Review {
     pub fn decide(
         self,
         verdict: Verdict,
-        words: &Words,
+        input: &OperatorInput,
         context: &Context,
     ) -> Result<Ruling, Refused> {
-        if verdict == Verdict::Approve && !self.phrase(context).is(&words.phrase) {
+        if verdict == Verdict::Approve && !self.phrase(context).is(&input.phrase) {
             return Err(Refused::new(
                 "The confirmation phrase does not match.",
                 "Nothing was sent. Type the phrase exactly as shown.",
@@ -97,7 +97,7 @@ impl Review {
         Ok(Ruling {
             review: self,
             verdict,
-            reason: words.reason.clone(),
+            reason: input.reason.clone(),
         })
     }
 }
@@ -132,11 +132,11 @@ impl Ruling {
         }
         // The confirmation of all requests takes the place of this request's phrase.
         let phrase = approval::approvable(request, facts, context)?;
-        let words = Words {
+        let input = OperatorInput {
             reason: self.reason.clone(),
             phrase: phrase.shown().to_owned(),
-            ..Words::default()
+            ..OperatorInput::default()
         };
-        approval::approve(request, facts, &words, context)
+        approval::approve(request, facts, &input, context)
     }
 }

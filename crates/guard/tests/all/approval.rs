@@ -1,7 +1,7 @@
 use crate::samples::approval_of;
 use guard::action::{Change, Request};
 use guard::approval::*;
-use guard::plan::{Plan, Words, draw};
+use guard::plan::{OperatorInput, Plan, draw};
 use guard::plan_line::PlanLine;
 use guard::record_facts::RecordFacts;
 use guard::samples::record_facts;
@@ -25,12 +25,12 @@ fn plan() -> Plan {
     draw(Request::Resume, &facts(), &context(), Now(now())).unwrap()
 }
 
-fn words() -> Words {
-    Words {
+fn operator_input() -> OperatorInput {
+    OperatorInput {
         reason: "two look-ups found nothing".to_owned(),
         ticket: "INC-2291".to_owned(),
         phrase: plan().phrase().shown().to_owned(),
-        ..Words::default()
+        ..OperatorInput::default()
     }
 }
 
@@ -52,13 +52,13 @@ fn lees(mut evidence: Vec<Evidence>) -> RecordFacts {
 }
 
 /// What lee types to approve.
-fn yes_words(request: &ApprovalRequest) -> Words {
+fn approval_input(request: &ApprovalRequest) -> OperatorInput {
     let phrase = approvable(request, &lees(absent()), &lee());
     let phrase = phrase.map_or_else(|_| String::new(), |phrase| phrase.shown().to_owned());
-    Words {
+    OperatorInput {
         reason: "agreed".to_owned(),
         phrase,
-        ..Words::default()
+        ..OperatorInput::default()
     }
 }
 
@@ -152,7 +152,7 @@ fn a_second_person_is_needed_where_a_look_up_is_disputed_or_reports_took_its_pla
 #[test]
 fn a_plan_is_asked_for_whole_and_approved_on_a_look_up_of_ones_own() {
     let asked = plan()
-        .ask(&facts(), &words(), &context(), Now(now()))
+        .ask(&facts(), &operator_input(), &context(), Now(now()))
         .unwrap();
     let order = asked.order();
     assert_eq!((order.action, order.for_action), ("ask", Some("hand_back")));
@@ -161,7 +161,7 @@ fn a_plan_is_asked_for_whole_and_approved_on_a_look_up_of_ones_own() {
         serde_json::from_value(serde_json::to_value(plan().stored()).unwrap()).unwrap();
     assert_eq!(kept, plan().stored());
     let request = approval_of(&plan(), ApprovalState::Waiting, 60);
-    let yes = approve(&request, &lees(absent()), &yes_words(&request), &lee()).unwrap();
+    let yes = approve(&request, &lees(absent()), &approval_input(&request), &lee()).unwrap();
     assert_eq!(
         (yes.order().verdict, yes.order().request),
         (Some("approved"), Some(request.number))
@@ -170,14 +170,14 @@ fn a_plan_is_asked_for_whole_and_approved_on_a_look_up_of_ones_own() {
     let mut facts = facts();
     facts.approvals = vec![approval_of(&plan(), ApprovalState::Approved, 60)];
     let armed = plan()
-        .arm(&facts, &words(), &context(), Now(now()))
+        .arm(&facts, &operator_input(), &context(), Now(now()))
         .unwrap();
     assert_eq!(armed.order().approval, Some(request.number));
     assert_eq!(armed.order().key_retention_s, Some(86_400));
     assert!(armed.order().proof_id.is_some() && armed.order().incident.is_none());
     assert!(
         plan()
-            .ask(&facts, &words(), &context(), Now(now()))
+            .ask(&facts, &operator_input(), &context(), Now(now()))
             .is_err(),
         "it is approved already"
     );
@@ -257,7 +257,7 @@ fn what_is_not_a_second_persons_yes_to_this_plan_is_refused() {
             lee(),
         );
         spoil(&mut request, &mut facts, &mut context);
-        let typed = yes_words(&request);
+        let typed = approval_input(&request);
         let refused = approve(&request, &facts, &typed, &context);
         assert!(refused.is_err(), "{what} must refuse the approval");
         let refused = refused.unwrap_err();
@@ -302,12 +302,12 @@ fn the_glass_is_broken_only_to_adopt_after_the_wait_and_for_an_incident() {
     let arm = |age: u64, incident: &str| {
         let mut facts = found.clone();
         facts.approvals = vec![approval_of(&adopt(), ApprovalState::Waiting, age)];
-        let words = Words {
+        let operator_input = OperatorInput {
             phrase: adopt().phrase().shown().to_owned(),
             incident: incident.to_owned(),
-            ..words()
+            ..operator_input()
         };
-        adopt().arm(&facts, &words, &dear, Now(now()))
+        adopt().arm(&facts, &operator_input, &dear, Now(now()))
     };
     assert!(arm(599, "INC-1").is_err());
     assert!(arm(601, " ").is_err());
@@ -317,12 +317,14 @@ fn the_glass_is_broken_only_to_adopt_after_the_wait_and_for_an_incident() {
     );
     let mut facts = facts();
     facts.approvals = vec![approval_of(&plan(), ApprovalState::Waiting, 700)];
-    let words = Words {
+    let operator_input = OperatorInput {
         incident: "INC-1".to_owned(),
-        ..words()
+        ..operator_input()
     };
     assert!(
-        plan().arm(&facts, &words, &context(), Now(now())).is_err(),
+        plan()
+            .arm(&facts, &operator_input, &context(), Now(now()))
+            .is_err(),
         "never for what may charge"
     );
 }
@@ -330,9 +332,9 @@ fn the_glass_is_broken_only_to_adopt_after_the_wait_and_for_an_incident() {
 #[test]
 fn a_yes_is_typed_and_is_not_the_phrase_of_the_act() {
     let request = approval_of(&plan(), ApprovalState::Waiting, 60);
-    let act = words();
+    let act = operator_input();
     assert!(approve(&request, &lees(absent()), &act, &lee()).is_err());
-    let typed = yes_words(&request);
+    let typed = approval_input(&request);
     assert_eq!(typed.phrase, format!("approve {}", act.phrase));
 }
 

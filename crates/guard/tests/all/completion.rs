@@ -1,6 +1,6 @@
 //! How the read-back of a step that only stores a decision is summed up.
 
-use crate::samples::handed_back;
+use crate::samples::requested_retry;
 use guard::approval::{DecisionKind, ResumeRequest, ResumeState, decision_result};
 use guard::plan_line::{PlanLine, ReadBack};
 use guard::record_facts::RecordFacts;
@@ -16,7 +16,7 @@ fn promises(newest: Option<ResumeId>) -> [PlanLine; 2] {
     [
         PlanLine::NoCharge {
             provider_ref: ProviderRef::new("ch_1"),
-            said: "found".to_owned(),
+            reported: "found".to_owned(),
         },
         PlanLine::Decided {
             status: PaymentStatus::Succeeded,
@@ -31,7 +31,7 @@ fn decided(state: ResumeState) -> RecordFacts {
     facts.resumes.push(ResumeRequest {
         action: DecisionKind::Adopt,
         provider_ref: Some(ProviderRef::new("ch_1")),
-        ..handed_back(state, 0)
+        ..requested_retry(state, 0)
     });
     facts
 }
@@ -97,7 +97,7 @@ fn a_worker_that_reports_success_is_checked_against_the_rows() {
     let confirmed = |after: &RecordFacts| -> Vec<bool> {
         decision_result(&after.resumes[0], after)
             .iter()
-            .map(|line| matches!(line.said, ReadBack::Yes(_)))
+            .map(|line| matches!(line.reported, ReadBack::Yes(_)))
             .collect()
     };
     assert_eq!(confirmed(&after), [false, false]);

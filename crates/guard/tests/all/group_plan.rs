@@ -1,6 +1,6 @@
 //! Which payments a group plan covers, what confirms it, and what it may arm.
 
-use guard::plan::{Refused, Words};
+use guard::plan::{OperatorInput, Refused};
 use guard::record_facts::RecordFacts;
 use guard::samples::record_facts;
 use guard::saved_plan::{Confirmed, Next, Origin, Proposal, SavedPlan, Start, restrict_to_batch};
@@ -73,18 +73,18 @@ fn exceptions(plan: &SavedPlan) -> usize {
     plan.summary().exceptions.iter().map(|one| one.count).sum()
 }
 
-fn words(plan: &SavedPlan) -> Words {
-    Words {
+fn operator_input(plan: &SavedPlan) -> OperatorInput {
+    OperatorInput {
         reason: "look-ups show them captured".to_owned(),
         ticket: "INC-2291".to_owned(),
         phrase: plan.phrase(&context()).shown().to_owned(),
-        ..Words::default()
+        ..OperatorInput::default()
     }
 }
 
 fn confirmed(plan: SavedPlan) -> Confirmed {
-    let words = words(&plan);
-    plan.confirm_by_phrase(words, &context(), Now(now()))
+    let operator_input = operator_input(&plan);
+    plan.confirm_by_phrase(operator_input, &context(), Now(now()))
         .unwrap()
 }
 
@@ -147,15 +147,21 @@ fn a_record_that_is_named_twice_is_not_planned() {
 
 #[test]
 fn only_the_whole_phrase_in_time_by_the_same_person_arms_a_step() {
-    type Spoil = fn(&mut Words, &mut Context, &mut Now);
+    type Spoil = fn(&mut OperatorInput, &mut Context, &mut Now);
     let cases: [(&str, Spoil); 8] = [
         ("nothing", |_, _, _| {}),
-        ("count", |words, _, _| {
-            words.phrase = words.phrase.replace(" 2 ", " 3 ");
+        ("count", |operator_input, _, _| {
+            operator_input.phrase = operator_input.phrase.replace(" 2 ", " 3 ");
         }),
-        ("sum", |words, _, _| words.phrase.push('0')),
-        ("ticket", |words, _, _| words.ticket.clear()),
-        ("reason", |words, _, _| words.reason = "ok".to_owned()),
+        ("sum", |operator_input, _, _| {
+            operator_input.phrase.push('0');
+        }),
+        ("ticket", |operator_input, _, _| {
+            operator_input.ticket.clear();
+        }),
+        ("reason", |operator_input, _, _| {
+            operator_input.reason = "ok".to_owned();
+        }),
         ("time", |_, _, now| now.0 = Seconds(121).after(now.0)),
         ("operator", |_, context, _| {
             context.operator = Operator::new("lee");
@@ -165,10 +171,11 @@ fn only_the_whole_phrase_in_time_by_the_same_person_arms_a_step() {
     let all = euros(2);
     for (spoiled, spoil) in cases {
         let plan = plan(&all);
-        let (mut words, mut context, mut at) = (words(&plan), context(), Now(now()));
-        spoil(&mut words, &mut context, &mut at);
+        let (mut operator_input, mut context, mut at) =
+            (operator_input(&plan), context(), Now(now()));
+        spoil(&mut operator_input, &mut context, &mut at);
         let next = plan
-            .confirm_by_phrase(words, &context, at)
+            .confirm_by_phrase(operator_input, &context, at)
             .and_then(|plan| plan.next(&plan.steps()[0], &all[0], Start::First, &context, at));
         assert_eq!(next.is_ok(), spoiled == "nothing", "{spoiled}");
     }

@@ -3,7 +3,7 @@
 #[cfg(test)]
 mod approval;
 #[cfg(test)]
-mod approval_hand_back_result;
+mod approval_retry_result;
 #[cfg(test)]
 mod chain;
 #[cfg(test)]

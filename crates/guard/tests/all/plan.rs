@@ -1,4 +1,4 @@
-use crate::samples::handed_back;
+use crate::samples::requested_retry;
 use guard::action::{Change, Request};
 use guard::approval::{ApprovalProgress, ResumeState};
 use guard::plan::*;
@@ -24,8 +24,8 @@ fn plan() -> Plan {
     draw(Request::Resume, &facts(), &context(), Now(now())).unwrap()
 }
 
-fn words() -> Words {
-    Words {
+fn operator_input() -> OperatorInput {
+    OperatorInput {
         reason: "look-up shows it captured once".to_owned(),
         ticket: "INC-2291".to_owned(),
         phrase: "prod shop-eu 4K91ab EUR 128.40".to_owned(),
@@ -39,7 +39,7 @@ fn a_resume_by_the_book_is_armed() {
     let plan = plan();
     assert_eq!(plan.phrase().shown(), "prod shop-eu 4K91ab EUR 128.40");
     let armed = plan
-        .arm(&facts(), &words(), &context(), Now(now()))
+        .arm(&facts(), &operator_input(), &context(), Now(now()))
         .unwrap();
     assert_eq!(armed.order().action, "adopt");
     assert_eq!(armed.order().expect.amount, Some(12_840));
@@ -57,7 +57,7 @@ fn a_resume_by_the_book_is_armed() {
 #[test]
 fn only_the_same_whole_answer_confirms_a_resume() {
     let armed = plan()
-        .arm(&facts(), &words(), &context(), Now(now()))
+        .arm(&facts(), &operator_input(), &context(), Now(now()))
         .unwrap();
     let confirms = |charge: &Observed, unanswered: Option<&str>, others| {
         let outcome = LookupOutcome::Found {
@@ -92,7 +92,7 @@ fn only_the_same_whole_answer_confirms_a_resume() {
 
 #[test]
 fn whatever_changed_refuses_the_plan() {
-    type Spoil = fn(&mut RecordFacts, &mut Words, &mut Context, &mut Now);
+    type Spoil = fn(&mut RecordFacts, &mut OperatorInput, &mut Context, &mut Now);
     let spoils: [(&str, Spoil); 11] = [
         ("another version", |facts, _, _, _| {
             facts.detail.record.version = Version::new("other");
@@ -120,21 +120,21 @@ fn whatever_changed_refuses_the_plan() {
         ("a plan too old", |_, _, _, now| {
             now.0 = Seconds(121).after(now.0);
         }),
-        ("another phrase", |_, words, _, _| {
-            words.phrase = "prod shop-eu 4K91ab EUR 128.4".to_owned();
+        ("another phrase", |_, operator_input, _, _| {
+            operator_input.phrase = "prod shop-eu 4K91ab EUR 128.4".to_owned();
         }),
-        ("no ticket", |_, words, _, _| {
-            words.ticket = "later".to_owned();
+        ("no ticket", |_, operator_input, _, _| {
+            operator_input.ticket = "later".to_owned();
         }),
         ("another person", |_, _, context, _| {
             context.operator = Operator::new("lee");
         }),
     ];
     for (what, spoil) in spoils {
-        let (mut facts, mut words, mut context, mut when) =
-            (facts(), words(), context(), Now(now()));
-        spoil(&mut facts, &mut words, &mut context, &mut when);
-        let refused = plan().arm(&facts, &words, &context, when);
+        let (mut facts, mut operator_input, mut context, mut when) =
+            (facts(), operator_input(), context(), Now(now()));
+        spoil(&mut facts, &mut operator_input, &mut context, &mut when);
+        let refused = plan().arm(&facts, &operator_input, &context, when);
         assert!(refused.is_err(), "{what} must refuse the plan");
         let refused = refused.unwrap_err();
         assert!(
@@ -146,9 +146,9 @@ fn whatever_changed_refuses_the_plan() {
 
 #[test]
 fn a_reason_is_more_than_dots() {
-    let dots = Words {
+    let dots = OperatorInput {
         reason: "...............".to_owned(),
-        ..words()
+        ..operator_input()
     };
     assert!(plan().arm(&facts(), &dots, &context(), Now(now())).is_err());
 }
@@ -161,10 +161,10 @@ fn proof() -> Vec<Evidence> {
 }
 
 #[test]
-fn hand_back_shows_its_plan_and_is_refused_without_a_second_person() {
+fn retry_request_shows_its_plan_and_is_refused_without_a_second_person() {
     let facts = record_facts(stuck(), proof());
     let plan = draw(Request::Resume, &facts, &context(), Now(now())).unwrap();
-    assert!(matches!(plan.change(), Change::HandBack { .. }));
+    assert!(matches!(plan.change(), Change::LetRetry { .. }));
     assert!(matches!(
         plan.standing(&facts, &context()),
         ApprovalProgress::ToAsk { last: None, .. }
@@ -175,7 +175,7 @@ fn hand_back_shows_its_plan_and_is_refused_without_a_second_person() {
             .any(|promise| promise.asked().contains("CHARGE"))
     );
     let refused = plan
-        .arm(&facts, &words(), &context(), Now(now()))
+        .arm(&facts, &operator_input(), &context(), Now(now()))
         .unwrap_err();
     assert!(refused.why.contains("always needs approval"), "{refused}");
 }
@@ -252,7 +252,7 @@ fn a_hold_does_not_carry_a_record_over_the_end_of_its_key() {
 }
 
 #[test]
-fn a_record_one_holds_is_not_handed_back() {
+fn a_record_one_holds_is_not_released_for_retry() {
     let mut detail = stuck();
     detail.record.lease = payments::record::Lease {
         until: Some(Seconds(60).after(now())),
@@ -298,7 +298,7 @@ mod hurts {
         #![proptest_config(ProptestConfig { cases: 4_000, failure_persistence: None, ..ProptestConfig::default() })]
 
         #[test]
-        fn what_ends_or_may_charge_has_a_final_word_or_a_second_person(
+        fn what_ends_or_may_charge_has_a_final_status_or_a_second_person(
             detail in any_detail(),
             evidence in any_evidence(),
             states in prop::collection::vec((any_state(), any::<bool>(), any::<bool>(), 0_u64..1_200), 0..3),
@@ -326,8 +326,8 @@ mod hurts {
                 .collect();
             let hash = plan.hash().clone();
             let phrase = plan.phrase().shown().to_owned();
-            let words = Words { phrase, incident: incident.to_owned(), ..words() };
-            let Ok(armed) = plan.arm(&facts, &words, &context, Now(now())) else { return Ok(()) };
+            let operator_input = OperatorInput { phrase, incident: incident.to_owned(), ..operator_input() };
+            let Ok(armed) = plan.arm(&facts, &operator_input, &context, Now(now())) else { return Ok(()) };
             prop_assert_eq!(facts.detail.record.status.clone(), RecordStatus::Processing);
             let counts = |state: ApprovalState| facts.approvals.iter().any(|request| {
                 Some(request.number) == armed.order().approval
@@ -344,7 +344,7 @@ mod hurts {
                 Change::Adopt { .. } => prop_assert!(!dear || approved || glass),
                 Change::Fail { .. } => prop_assert!(!dear || approved, "a final no may not break the glass"),
                 Change::Reverse { .. } => prop_assert!(approved),
-                Change::NotCharged { proof, .. } | Change::HandBack { proof, .. } => {
+                Change::NotCharged { proof, .. } | Change::LetRetry { proof, .. } => {
                     prop_assert!(approved && absent && proof.first != proof.latest);
                     prop_assert!(facts.detail.record.provider_ref.is_none());
                 }
@@ -353,7 +353,7 @@ mod hurts {
                 | Change::Release
                 | Change::Withdraw { .. }
                 | Change::Note
-                | Change::HandOver => {
+                | Change::Escalate => {
                     prop_assert!(false, "a resume is none of these");
                 }
             }
@@ -379,10 +379,10 @@ fn a_hostile_scope_does_not_reach_the_phrase() {
 }
 
 #[test]
-fn an_open_hand_back_keeps_everybody_else_off_until_it_is_withdrawn() {
+fn an_open_retry_request_keeps_everybody_else_off_until_it_is_withdrawn() {
     let drawn = |request, state| {
         let facts = RecordFacts {
-            resumes: vec![handed_back(state, 30)],
+            resumes: vec![requested_retry(state, 30)],
             ..record_facts(stuck(), vec![found(5, vec![hit("ch_1", Class::Succeeded)])])
         };
         draw(request, &facts, &context(), Now(now()))
@@ -403,7 +403,7 @@ fn an_open_hand_back_keeps_everybody_else_off_until_it_is_withdrawn() {
                 resume: ResumeId(7)
             }]
         );
-        assert!(drawn(Request::LookUp, state).is_ok() && drawn(Request::HandOver, state).is_ok());
+        assert!(drawn(Request::LookUp, state).is_ok() && drawn(Request::Escalate, state).is_ok());
     }
     // Taken, and its lease over: what the table says holds, but nothing is taken back any more.
     assert!(
@@ -422,9 +422,9 @@ fn an_open_hand_back_keeps_everybody_else_off_until_it_is_withdrawn() {
 }
 
 #[test]
-fn taking_back_is_a_consent_about_this_hand_back_and_only_with_a_reason() {
+fn taking_back_is_a_consent_about_this_retry_request_and_only_with_a_reason() {
     let facts = |state| RecordFacts {
-        resumes: vec![handed_back(state, 30)],
+        resumes: vec![requested_retry(state, 30)],
         ..record_facts(stuck(), vec![])
     };
     let plan = || {
@@ -436,13 +436,13 @@ fn taking_back_is_a_consent_about_this_hand_back_and_only_with_a_reason() {
         )
         .unwrap()
     };
-    let words = Words {
+    let operator_input = OperatorInput {
         reason: "the recoverer is switched off".to_owned(),
-        ..Words::default()
+        ..OperatorInput::default()
     };
     let again = facts(ResumeState::Unanswered);
     let consent = plan()
-        .take_back(&again, &words, &context(), Now(now()))
+        .take_back(&again, &operator_input, &context(), Now(now()))
         .unwrap();
     assert_eq!(
         (consent.order().action, consent.order().resume),
@@ -450,13 +450,18 @@ fn taking_back_is_a_consent_about_this_hand_back_and_only_with_a_reason() {
     );
     assert!(
         plan()
-            .take_back(&again, &Words::default(), &context(), Now(now()))
+            .take_back(&again, &OperatorInput::default(), &context(), Now(now()))
             .is_err(),
         "no reason"
     );
     assert!(
         plan()
-            .take_back(&facts(ResumeState::Taken), &words, &context(), Now(now()))
+            .take_back(
+                &facts(ResumeState::Taken),
+                &operator_input,
+                &context(),
+                Now(now())
+            )
             .is_err(),
         "taken meanwhile"
     );
@@ -464,14 +469,14 @@ fn taking_back_is_a_consent_about_this_hand_back_and_only_with_a_reason() {
     moved.detail.record.version = Version::new("other");
     assert!(
         plan()
-            .take_back(&moved, &words, &context(), Now(now()))
+            .take_back(&moved, &operator_input, &context(), Now(now()))
             .is_err(),
         "changed meanwhile"
     );
     let looks = draw(Request::LookUp, &again, &context(), Now(now())).unwrap();
     assert!(
         looks
-            .take_back(&again, &words, &context(), Now(now()))
+            .take_back(&again, &operator_input, &context(), Now(now()))
             .is_err(),
         "another plan"
     );

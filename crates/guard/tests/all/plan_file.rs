@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use guard::plan::{Words, hash_of};
+use guard::plan::{OperatorInput, hash_of};
 use guard::plan_line::PlanLine;
 use guard::saved_plan::{Origin, PlanFileError, PlanId, SavedPlan};
 use payments::samples::{context, now};
@@ -20,13 +20,13 @@ fn id_of(text: &str) -> PlanId {
 fn is_confirmed(text: &str, typed: PlanId) -> bool {
     let file: Value = serde_json::from_str(text).unwrap();
     let origin: Origin = serde_json::from_value(file["origin"].clone()).unwrap();
-    let words = Words {
+    let input = OperatorInput {
         reason: "the provider has charged all of them".to_owned(),
         ticket: "INC-7".to_owned(),
-        ..Words::default()
+        ..OperatorInput::default()
     };
     let plan = SavedPlan::decode(&id_of(text), text).unwrap();
-    plan.confirm_by_id(typed, words, &origin, &context(), Now(now()))
+    plan.confirm_by_id(typed, input, &origin, &context(), Now(now()))
         .is_ok()
 }
 

@@ -13,7 +13,7 @@ pub fn approval_of(plan: &Plan, state: ApprovalState, age: u64) -> ApprovalReque
     ApprovalRequest {
         number: ApprovalId(7),
         at: ago(age),
-        action: plan.change().word().to_owned(),
+        action: plan.change().as_str().to_owned(),
         id: record.id.clone(),
         order: record.order.clone(),
         money: record.money.clone(),
@@ -32,13 +32,13 @@ pub fn approval_of(plan: &Plan, state: ApprovalState, age: u64) -> ApprovalReque
         decided_by: decided,
         decided_reason: None,
         act_until: (state == ApprovalState::Approved).then(|| Seconds(120).after(now())),
-        break_glass_from: (plan.change().word() == "adopt").then(|| Seconds(600).after(ago(age))),
+        break_glass_from: (plan.change().as_str() == "adopt").then(|| Seconds(600).after(ago(age))),
         plan: Some(plan.stored()),
     }
 }
 
 /// The sample record, handed back a minute before the state began, so many seconds ago.
-pub fn handed_back(state: ResumeState, age: u64) -> ResumeRequest {
+pub fn requested_retry(state: ResumeState, age: u64) -> ResumeRequest {
     let record = stuck().record;
     let worker = match state {
         ResumeState::Waiting | ResumeState::Unanswered | ResumeState::Expired => None,
@@ -49,7 +49,7 @@ pub fn handed_back(state: ResumeState, age: u64) -> ResumeRequest {
     };
     ResumeRequest {
         number: ResumeId(7),
-        action: guard::approval::DecisionKind::HandBack,
+        action: guard::approval::DecisionKind::LetRetry,
         provider_ref: None,
         at: ago(age + 60),
         id: record.id,

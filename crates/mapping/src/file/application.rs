@@ -66,7 +66,7 @@ fn template(text: &str) -> Result<Template, String> {
 
 fn command(section: &mut Section<'_>) -> Option<CommandTemplate> {
     let has_command = section.has("command");
-    let timeout = section.length("command_timeout");
+    let timeout = section.duration("command_timeout");
     if let Some(timeout) = &timeout {
         if !has_command {
             section.wrong(&timeout.span(), "`command_timeout` needs `command`");

@@ -37,7 +37,9 @@ pub(super) fn read(mapping: &Mapping, mut section: Section<'_>) -> Finish {
             Err(format!("must {LATE_WORKER}"))
         }
     });
-    let life = section.length("worker_life").map(toml::Spanned::into_inner);
+    let life = section
+        .duration("worker_life")
+        .map(toml::Spanned::into_inner);
     let staging_charges = section.parsed("staging_charges", |word| match word {
         "test" => Ok(StagingCharges::Test),
         "test_or_live" => Ok(StagingCharges::TestOrLive),
@@ -46,7 +48,7 @@ pub(super) fn read(mapping: &Mapping, mut section: Section<'_>) -> Finish {
     let application = super::application::read(&mut section);
     let steps: BTreeMap<Step, Writes> = Step::VARIANTS
         .iter()
-        .filter_map(|step| Some((*step, writes(mapping, section.section(step.word())?))))
+        .filter_map(|step| Some((*step, writes(mapping, section.section(step.as_str())?))))
         .collect();
     if let (Some(_), Some(adopt)) = (&application, steps.get(&Step::Adopt)) {
         section.wrong_on_line(adopt.line, TWO_FINISHERS);
@@ -131,7 +133,7 @@ fn writes(mapping: &Mapping, mut section: Section<'_>) -> Writes {
             let known: Vec<&str> = UPDATED
                 .iter()
                 .filter(|relation| mapping.tables.contains_key(relation))
-                .map(|relation| relation.word())
+                .map(|relation| relation.as_str())
                 .collect();
             let name_text = name.get_ref();
             section.wrong(

@@ -33,7 +33,7 @@ pub(crate) fn check(schema: &Schema) -> Result<(), StoreError> {
                     &format!(
                         "[schemas.{}.finish.{}]: {what}",
                         schema.mapping.name,
-                        step.word()
+                        step.as_str()
                     ),
                 )
             })?;
@@ -83,7 +83,7 @@ fn check_columns(schema: &Schema, statement: &Statement) -> Result<(), Wrong> {
         let Some(found) = schema.found(relation) else {
             return wrong(format!(
                 "a placeholder names a column of {}, which is not mapped to a table",
-                relation.word()
+                relation.as_str()
             ));
         };
         if found.column(column).is_none() {

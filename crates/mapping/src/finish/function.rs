@@ -21,8 +21,8 @@ pub(crate) fn writes_body(schema: &Schema) -> String {
         .iter()
         .filter(|step| !statements(schema, **step).is_empty());
     let cases = written.map(|step| match step {
-        Step::Adopt | Step::Fail => format!(" OR p_step = '{}'", step.word()),
-        Step::Hold | Step::Release => format!(" OR (p_step = '{}' AND {has_lease})", step.word()),
+        Step::Adopt | Step::Fail => format!(" OR p_step = '{}'", step.as_str()),
+        Step::Hold | Step::Release => format!(" OR (p_step = '{}' AND {has_lease})", step.as_str()),
     });
     format!("SELECT (false{}) IS TRUE", cases.collect::<String>())
 }
@@ -80,7 +80,7 @@ pub(crate) fn write_body(schema: &Schema) -> String {
         if all.is_empty() {
             continue;
         }
-        writeln!(body, "  IF p_step = '{}' THEN", step.word()).ok();
+        writeln!(body, "  IF p_step = '{}' THEN", step.as_str()).ok();
         let uses =
             |wanted: fn(&Placeholder) -> bool| all.iter().any(|statement| statement.uses(wanted));
         if uses(|placeholder| matches!(placeholder, Placeholder::Record(_))) {
@@ -295,6 +295,6 @@ fn exactly_one_row(relation: Relation) -> String {
     format!(
         "\n        GET DIAGNOSTICS unstuck_rows = ROW_COUNT;\n        IF unstuck_rows <> 1 THEN\n          \
          RAISE EXCEPTION 'the step would write % rows of {} instead of one. Check the columns that the mapping identifies a row by', unstuck_rows;\n        END IF;",
-        relation.word()
+        relation.as_str()
     )
 }

@@ -139,11 +139,11 @@ fn ordinary_descriptions_pass_and_their_functions_are_named() {
 
 #[test]
 fn a_refusal_says_where_and_what_to_write() {
-    let said = |text: &str| {
+    let describe = |text: &str| {
         read(Form::Select, text)
             .map_err(|refused| (refused.at.line, refused.at.column, refused.why))
     };
-    let (line, column, why) = said("SELECT id\nFROM payments FOR UPDATE").unwrap_err();
+    let (line, column, why) = describe("SELECT id\nFROM payments FOR UPDATE").unwrap_err();
     assert_eq!((line, column), (2, 19));
     assert!(why.starts_with("UPDATE is not allowed"), "{why}");
 }

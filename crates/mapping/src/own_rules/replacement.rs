@@ -7,8 +7,8 @@ use super::{OwnRule, RuleMistake, parse_query, statement};
 use crate::database::{Columns, Database};
 use crate::gate::{self, Form};
 use crate::library;
+use crate::named_query::NamedQuery;
 use crate::profile::{self, Profile, RuleFile};
-use crate::question::Question;
 use crate::statement::Checked;
 use payments::rule::Rule;
 
@@ -82,16 +82,16 @@ async fn replace(
                 .map_err(built_in_is_used)
         }
         [name] | ["questions", name] => {
-            let question = Question::all()
-                .find(|question| name.strip_suffix(".sql") == Some(question.word()))
+            let query = NamedQuery::all()
+                .find(|query| name.strip_suffix(".sql") == Some(query.as_str()))
                 .ok_or("no built-in query has that name")?;
-            let built_in = profile.question(question).map_err(|why| {
+            let built_in = profile.query(query).map_err(|why| {
                 format!("that query is off, so its columns are not known ({why})")
             })?;
             let checked = check_query(&file.shown, text, built_in, reading).await;
             profile
-                .questions
-                .insert(question, Ok(checked.map_err(built_in_is_used)?));
+                .queries
+                .insert(query, Ok(checked.map_err(built_in_is_used)?));
             Ok(())
         }
         _ => Err(format!(

@@ -22,7 +22,7 @@ const SIGNALS: &[(Signal, &str)] = &[
     ),
     (Signal::Outbox, "outbox"),
     (Signal::Webhooks, "webhook_events"),
-    (Signal::HandedOver, "installed"),
+    (Signal::Escalated, "installed"),
 ];
 
 /// How many profiles are remembered. Databases with the same tables share the texts of one.

@@ -9,17 +9,17 @@ pub(crate) type Header = (Rule, Vec<String>, Option<Proof>);
 
 /// Reads a rule's header; `None` when it is not whole.
 pub(crate) fn parse(file: &str, text: &str) -> Option<Header> {
-    let said = |word: &str| {
+    let describe = |word: &str| {
         text.lines().find_map(|line| {
             line.strip_prefix("-- ")?
                 .strip_prefix(word)?
                 .strip_prefix(": ")
         })
     };
-    let owned = |word: &str| said(word).map(str::to_owned);
-    let severity = said("severity")?.parse().ok()?;
+    let owned = |word: &str| describe(word).map(str::to_owned);
+    let severity = describe("severity")?.parse().ok()?;
     let (id, sentence, next) = (owned("id")?, owned("sentence")?, owned("next")?);
-    let cadence = Seconds(said("cadence")?.strip_suffix('s')?.parse().ok()?);
+    let cadence = Seconds(describe("cadence")?.strip_suffix('s')?.parse().ok()?);
     let rule = Rule {
         id,
         sentence,
@@ -28,10 +28,10 @@ pub(crate) fn parse(file: &str, text: &str) -> Option<Header> {
         next,
         file: file.to_owned(),
     };
-    let needs = said("needs")
+    let needs = describe("needs")
         .map(|needs| needs.split(", ").map(str::to_owned).collect())
         .unwrap_or_default();
-    let proof = match said("proof") {
+    let proof = match describe("proof") {
         Some(proof) => Some(index(proof)?),
         None => None,
     };

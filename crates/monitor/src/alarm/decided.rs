@@ -49,7 +49,7 @@ fn is_all_decided(snapshot: &Snapshot, signal: Signal, decided: &HashSet<&Record
     let list = match signal {
         Signal::Stuck => &snapshot.stuck,
         Signal::Unknown | Signal::Pending => &snapshot.unknown,
-        Signal::Outbox | Signal::Webhooks | Signal::HandedOver | Signal::Xmin => return false,
+        Signal::Outbox | Signal::Webhooks | Signal::Escalated | Signal::Xmin => return false,
     };
     let count = snapshot.signal_count(signal).map(|counted| counted.count);
     let (Some(Count::Exactly(count)), Some(list)) = (count, list.value()) else {
@@ -117,7 +117,7 @@ pub fn remark(snapshot: &Snapshot, assessment: &Assessment) -> Option<String> {
     }
     let waiting = waiting_for_service(snapshot)?;
     let oldest = waiting.iter().map(|decision| decision.at).min()?;
-    let age = time::words(time::age(oldest, snapshot.db_now));
+    let age = time::format_duration(time::age(oldest, snapshot.db_now));
     Some(format!("{} (oldest decision {age})", counted(&waiting)))
 }
 

@@ -50,7 +50,7 @@ pub(super) fn listed(snapshot: &Snapshot, signal: Signal) -> Option<SignalCount>
             let unknown = |record: &&Record| record.payment_status == Some(PaymentStatus::Unknown);
             snapshot.unknown.value()?.iter().filter(unknown).collect()
         }
-        Signal::Pending | Signal::Outbox | Signal::Webhooks | Signal::HandedOver | Signal::Xmin => {
+        Signal::Pending | Signal::Outbox | Signal::Webhooks | Signal::Escalated | Signal::Xmin => {
             return None;
         }
     };

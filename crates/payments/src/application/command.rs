@@ -110,7 +110,7 @@ impl fmt::Display for CommandEnd {
             Self::TimedOut(limit) => write!(
                 f,
                 "the command was killed after {}, and may have done its work",
-                time::words(*limit)
+                time::format_duration(*limit)
             ),
         }
     }

@@ -11,7 +11,7 @@ use crate::ids::{
 };
 use crate::links::{LinkColumn, LinkFields, Links, learn_link, name_fits};
 use crate::money::Money;
-use crate::query::{Query, UNTOLD, Window};
+use crate::query::{DEFAULT_SEND_WINDOW, Query, Window};
 use crate::spelling::{Spelling, same_order};
 use crate::time::{Instant, Seconds};
 
@@ -19,7 +19,7 @@ use crate::time::{Instant, Seconds};
 const SAMPLES: usize = 5;
 
 /// The margin by which a charge may fall outside its row's time range and still be listed by time.
-const CLOCK_ROOM: Seconds = Seconds(300);
+const CLOCK_MARGIN: Seconds = Seconds(300);
 
 /// A payment that our database shows as paid.
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -133,7 +133,7 @@ impl PaidRow {
     fn window(&self) -> Window {
         Window {
             from: self.created_at,
-            to: UNTOLD.after(self.changed_at),
+            to: DEFAULT_SEND_WINDOW.after(self.changed_at),
         }
     }
 
@@ -334,7 +334,7 @@ fn wrong_list_filter(subject: &Subject, links: &Links, pairs: &[Pair<'_>]) -> Op
     }
     let is_in_time = |(row, found): &Pair<'_>| {
         let Window { from, to } = row.window();
-        let listed = CLOCK_ROOM.before(from)..=CLOCK_ROOM.after(to);
+        let listed = CLOCK_MARGIN.before(from)..=CLOCK_MARGIN.after(to);
         let times = [found.charge.created_at, found.charge.details.paid_at];
         times.iter().flatten().any(|at| listed.contains(at))
     };

@@ -70,7 +70,7 @@ impl Evidence {
 
     /// Marks the look-up as incomplete if the provider does not know a stored id, because the
     /// account may be the wrong one.
-    pub fn doubt_if_stored_id_is_unknown(&mut self, query: &Query) {
+    pub fn warn_if_stored_id_is_unknown(&mut self, query: &Query) {
         let Some(stored) = &query.provider_ref else {
             return;
         };

@@ -7,7 +7,9 @@ use super::coverage::{self, Coverage};
 use super::judge::{Owned, Owner, owners};
 use super::open_payments::UnattributedAmount;
 use super::rows::{Matches, PaymentRow, RowGroup, RowState, Tie};
-use super::state::{FilterCheck, MOST_TRACKED, Pass, Phase, Problem, Resolved, Scope, State};
+use super::state::{
+    FilterCheck, MOST_TRACKED, Pass, Phase, Problem, ReconciliationState, Resolved, Scope,
+};
 use super::tracked::{ChargeId, Purchase, Source, Tracked};
 use crate::calibration::{Calibration, CalibrationReport};
 use crate::evidence::{Class, Observed};
@@ -99,7 +101,7 @@ enum Stage {
 
 #[derive(Debug)]
 pub struct Round<'r> {
-    state: &'r mut State,
+    state: &'r mut ReconciliationState,
     scope: &'r Scope,
     now: Instant,
     stage: Stage,
@@ -113,7 +115,7 @@ pub struct Round<'r> {
     /// once its time has been compared.
     matched: BTreeMap<(usize, PaymentId), Instant>,
     /// Paid rows that store the id of a declined attempt. A later attempt with the same id may have succeeded.
-    doubted: Vec<(usize, PaymentRow)>,
+    paid_with_declined_id: Vec<(usize, PaymentRow)>,
     /// Charges that seem to pay a row that stores no id. A second one for the same purchase makes both a finding.
     assumed: BTreeMap<Purchase, Tracked>,
     /// The purchases of the tracked charges.
@@ -123,7 +125,7 @@ pub struct Round<'r> {
 }
 
 impl<'r> Round<'r> {
-    pub fn begin(state: &'r mut State, scope: &'r Scope, now: Instant) -> Self {
+    pub fn begin(state: &'r mut ReconciliationState, scope: &'r Scope, now: Instant) -> Self {
         // If the clock was set back, coverage can extend into the future. Discard that part.
         state.covered.clip(coverage::until(now));
         let last = state.covered.newest().map_or(now, |newest| newest.to);
@@ -167,14 +169,14 @@ impl<'r> Round<'r> {
             is_pass_over,
             listed: Coverage::default(),
             matched: BTreeMap::new(),
-            doubted: Vec::new(),
+            paid_with_declined_id: Vec::new(),
             assumed: BTreeMap::new(),
             watched,
             optional: Vec::new(),
         }
     }
 
-    pub fn state(&self) -> &State {
+    pub fn state(&self) -> &ReconciliationState {
         self.state
     }
 
@@ -387,7 +389,7 @@ impl<'r> Round<'r> {
             && owned.best.row.state == RowState::Paid
         {
             let row = (owned.purchase.database(), owned.best.row.clone());
-            self.doubted.push(row);
+            self.paid_with_declined_id.push(row);
         }
     }
 
@@ -430,7 +432,7 @@ impl<'r> Round<'r> {
     pub fn listed(&mut self, stretch: Stretch, paid: Vec<Option<Vec<PaymentRow>>>) {
         self.needs_judging = true;
         let is_complete = paid.iter().all(Option::is_some);
-        let mut rows = std::mem::take(&mut self.doubted);
+        let mut rows = std::mem::take(&mut self.paid_with_declined_id);
         if stretch.purpose == Purpose::Compare {
             for (database, of_database) in paid.into_iter().enumerate() {
                 let ours = of_database.into_iter().flatten();
@@ -539,7 +541,7 @@ impl<'r> Round<'r> {
         self.track(charge);
     }
 
-    /// Compares the tracked charges with their rows, which are passed as for [`State::judge`].
+    /// Compares the tracked charges with their rows, which are passed as for [`ReconciliationState::judge`].
     pub fn judge(&mut self, databases: &[Option<Matches>], now: Instant) {
         let listed = self.listed.newest().filter(|listed| listed.to == self.now);
         let since = listed.map(|listed| listed.from);

@@ -130,7 +130,7 @@ pub(super) struct Pass {
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct State {
+pub struct ReconciliationState {
     version: u32,
     settings: String,
     pub(super) phase: Phase,
@@ -159,7 +159,7 @@ pub struct State {
     pub(super) history_from: Option<Instant>,
 }
 
-impl State {
+impl ReconciliationState {
     pub fn new(scope: &Scope) -> Self {
         Self {
             version: VERSION,

@@ -96,7 +96,7 @@ impl Summary {
     }
 
     /// Returns the reason why a rule without findings is still NOT KNOWN, if there is one.
-    fn doubt(&self, unfinished: UnfinishedWindow, now: Instant) -> Option<String> {
+    fn warning(&self, unfinished: UnfinishedWindow, now: Instant) -> Option<String> {
         let provider = &self.provider;
         let why = match (&self.status, self.compared) {
             (Status::Partial { .. }, _) => return None,
@@ -211,7 +211,10 @@ fn rule_state(
             since,
         };
     }
-    if let Some(why) = summaries.iter().find_map(|one| one.doubt(unfinished, now)) {
+    if let Some(why) = summaries
+        .iter()
+        .find_map(|one| one.warning(unfinished, now))
+    {
         return RuleState::NotKnown { why };
     }
     for summary in summaries {

@@ -6,7 +6,7 @@ use super::super::record::{MOST_SIBLINGS, RecoveryPoint};
 use super::super::terms::Orders;
 use super::super::time;
 use super::not_found::{NotFound, not_found};
-use super::{Case, Decision, HAND_OVER, Step, TRIAGE, uncalibrated};
+use super::{Case, Decision, ESCALATE, Step, TRIAGE, uncalibrated};
 
 impl Case<'_> {
     pub(super) fn absent(&self, latest: &Evidence) -> Decision {
@@ -16,7 +16,7 @@ impl Case<'_> {
                 format!(
                     "Our database stores charge {stored}, but the provider does not know that id."
                 ),
-                HAND_OVER,
+                ESCALATE,
             );
         }
         if self.detail.record.recovery_point == Some(RecoveryPoint::Charged) {
@@ -24,7 +24,7 @@ impl Case<'_> {
                 14,
                 "The record says that the payment was charged, but the provider shows no \
                  charge.",
-                HAND_OVER,
+                ESCALATE,
             );
         }
         if let Some(gone) = self.vanished(&[], false) {
@@ -34,7 +34,7 @@ impl Case<'_> {
             return Decision::refuse(
                 14,
                 format!("{why} The look-ups no longer prove that there is no charge."),
-                HAND_OVER,
+                ESCALATE,
             );
         }
         if let Some(refusal) = uncalibrated(15, latest, "The provider shows no charge") {
@@ -62,12 +62,12 @@ impl Case<'_> {
         else {
             let why = "There is no charge, but it is not known how long the provider remembers the \
              idempotency key.";
-            return Decision::refuse(17, why, HAND_OVER);
+            return Decision::refuse(17, why, ESCALATE);
         };
         let window_end = retention.after(first_use);
         let in_the_way = match self.may_pay_the_order() {
             None if self.policy.key_margin.after(self.now) < window_end => {
-                return Decision::new(16, Step::HandBack);
+                return Decision::new(16, Step::LetRetry);
             }
             None => "the provider may forget the key at any moment".to_owned(),
             Some(why) => why,

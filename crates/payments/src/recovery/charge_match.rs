@@ -3,7 +3,7 @@
 
 use super::super::evidence::{ChargeOwner, Class, Observed};
 use super::super::money::Money;
-use super::{Case, HAND_OVER, Refused, TRIAGE};
+use super::{Case, ESCALATE, Refused, TRIAGE};
 
 impl Case<'_> {
     /// Row 7: returns the reason why this charge cannot mark the payment as paid or failed. Charges
@@ -23,7 +23,7 @@ impl Case<'_> {
                     hit.class,
                     hit.money()
                 ),
-                HAND_OVER,
+                ESCALATE,
             )),
             ChargeOwner::ThisOrder | ChargeOwner::Another { .. } => None,
         }
@@ -41,12 +41,12 @@ impl Case<'_> {
             }
             (Some(_) | None, _) => return None,
         };
-        Some(Refused::new(why, HAND_OVER))
+        Some(Refused::new(why, ESCALATE))
     }
 
     pub(super) fn wrong_money(&self, hit: &Observed) -> Option<Refused> {
         let name = &hit.provider_ref;
-        let refuse = |why: String| Some(Refused::new(why, HAND_OVER));
+        let refuse = |why: String| Some(Refused::new(why, ESCALATE));
         match hit.class {
             // A refund in progress leads to a wait, once the charge has passed the other checks.
             Class::Failed | Class::Refunding => return None,
@@ -114,7 +114,7 @@ impl Case<'_> {
 
 /// Whether a charge was refunded in full. One without a refunded amount counts as that, unless its
 /// adapter has added a caveat.
-pub fn given_back_whole(hit: &Observed) -> bool {
+pub fn is_fully_refunded(hit: &Observed) -> bool {
     hit.class == Class::Reversed
         && hit
             .money

@@ -5,8 +5,8 @@ use super::super::payment::PaymentStatus;
 use super::super::record::MOST_SIBLINGS;
 use super::super::terms::{Finisher, Orders, PaymentRow, PaymentWrite, Writes};
 use super::super::time::{self, Instant, Seconds};
-use super::charge_match::given_back_whole;
-use super::{Case, Decision, HAND_OVER, PAUSE, Refused, Step, TRIAGE, uncalibrated};
+use super::charge_match::is_fully_refunded;
+use super::{Case, Decision, ESCALATE, PAUSE, Refused, Step, TRIAGE, uncalibrated};
 
 /// An authorisation hold that expires within this time is escalated at once.
 const HOLD_WARNING: Seconds = Seconds(86_400);
@@ -231,7 +231,7 @@ impl Found<'_> {
         {
             return Some(recorded_on(first, paid.payment.as_str(), 4));
         }
-        let is_back = |hit: &&Observed| hit.class == Class::Refunding || given_back_whole(hit);
+        let is_back = |hit: &&Observed| hit.class == Class::Refunding || is_fully_refunded(hit);
         if held && moved.iter().all(is_back) {
             return None;
         }
@@ -249,7 +249,7 @@ impl Found<'_> {
             ));
         }
         if let [only] = moved.as_slice()
-            && given_back_whole(only)
+            && is_fully_refunded(only)
         {
             let finish = || {
                 Decision::new(
@@ -296,21 +296,21 @@ impl Found<'_> {
             .filter(|hit| hit.class.moved_money())
             .chain(orders.iter().copied())
             .collect();
-        let said =
+        let describe =
             |hit: &Observed| format!("{} ({}, {})", hit.provider_ref, hit.class, hit.money());
         match (moved.as_slice(), orders.first()) {
             ([first, second, ..], _) => Some(Refused::new(
                 format!(
                     "This order has two charges: {} and {}. This is probably a double charge.",
-                    said(first),
-                    said(second)
+                    describe(first),
+                    describe(second)
                 ),
                 TRIAGE,
             )),
             ([_], Some(other)) => Some(Refused::new(
                 format!(
                     "{} is for the same order, but was not made with this record's key.",
-                    said(other)
+                    describe(other)
                 ),
                 TRIAGE,
             )),
@@ -343,7 +343,7 @@ impl Found<'_> {
         Some(Decision::refuse(
             14,
             format!("Our database stores charge {stored}, but the provider shows only {name}."),
-            HAND_OVER,
+            ESCALATE,
         ))
     }
 
@@ -415,7 +415,7 @@ impl Found<'_> {
                  one.",
                 names.join(", ")
             );
-            return Decision::refuse(8, why, HAND_OVER);
+            return Decision::refuse(8, why, ESCALATE);
         };
         if let Some(decision) = self.conclude(declined) {
             return decision;

@@ -97,7 +97,7 @@ pub fn not_found<'e>(
             format!(
                 "NOT FOUND once. A second look-up {} later has to confirm that there is no \
                  charge.",
-                time::words(gap)
+                time::format_duration(gap)
             ),
             next,
         );

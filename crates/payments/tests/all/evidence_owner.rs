@@ -9,13 +9,13 @@ use payments::samples::stuck;
 
 /// A charge with these ids: reference, order, provider key, ref.
 fn charge(reference: &str, order: &str, key: &str, provider_ref: &str) -> Observed {
-    let said = |text: &str| (text != "-").then(|| text.to_owned());
+    let reported = |text: &str| (text != "-").then(|| text.to_owned());
     Observed {
         provider_ref: ProviderRef::new(provider_ref),
         aliases: vec![ProviderRef::new(format!("{provider_ref}_alias"))],
-        reference: said(reference).map(PaymentId::new),
-        order: said(order).map(OrderId::new),
-        provider_key: said(key).map(ProviderKey::new),
+        reference: reported(reference).map(PaymentId::new),
+        order: reported(order).map(OrderId::new),
+        provider_key: reported(key).map(ProviderKey::new),
         class: Class::Succeeded,
         raw: "succeeded".to_owned(),
         money: ObservedMoney {

@@ -17,14 +17,15 @@ fn exponents_follow_the_currency() {
 
 #[test]
 fn whole_units_become_minor_ones_or_nothing() {
-    let text =
-        |number, currency| Money::from_whole_text(number, currency).map(|money| money.to_string());
+    let text = |number, currency| {
+        Money::parse_major_units(number, currency).map(|money| money.to_string())
+    };
     assert_eq!(text("9999.99", "EUR").as_deref(), Some("EUR 9,999.99"));
     assert_eq!(text("-100.00", "usd").as_deref(), Some("USD -100.00"));
     assert_eq!(text("500", "JPY").as_deref(), Some("JPY 500"));
     assert_eq!(text("0.005", "EUR"), None, "half a cent is not rounded");
     assert_eq!(text("1", "ZZQ"), None);
-    assert_eq!(Money::from_whole(i128::MAX, 0, "EUR"), None);
+    assert_eq!(Money::from_major_units(i128::MAX, 0, "EUR"), None);
 }
 
 #[test]

@@ -85,9 +85,9 @@ fn rows_2_and_3_done_is_done_unless_the_provider_says_otherwise() {
         (Class::Pending, 3, 3),
     ];
     for (class, when_paid, when_failed) in table {
-        let said = hits(vec![hit("ch_1", class)]);
+        let reported = hits(vec![hit("ch_1", class)]);
         assert_eq!(
-            (row(&paid, &said), row(&failed, &said)),
+            (row(&paid, &reported), row(&failed, &reported)),
             (when_paid, when_failed),
             "{class}"
         );
@@ -200,18 +200,18 @@ fn row_5_without_fresh_evidence_look_up_first() {
 
 #[test]
 fn row_6_no_answer_concludes_nothing() {
-    let silent = LookupOutcome::Unreachable {
+    let unanswered = LookupOutcome::Unreachable {
         why: "time-out".to_owned(),
         retry_after_s: Some(7),
     };
-    let Step::Wait { look_again, .. } = decide(&stuck(), &[asked(5, silent)]).step else {
+    let Step::Wait { look_again, .. } = decide(&stuck(), &[asked(5, unanswered)]).step else {
         panic!("must wait")
     };
     assert_eq!(look_again, Seconds(7).after(ago(5)));
 }
 
 #[test]
-fn row_6_a_question_without_an_answer_keeps_what_was_found_and_concludes_nothing() {
+fn row_6_a_query_without_an_answer_keeps_what_was_found_and_concludes_nothing() {
     let half = |observed| {
         let unanswered = Some("by order: time-out".to_owned());
         [asked(
@@ -332,7 +332,7 @@ fn another_row_of_the_same_key_is_the_same_intent() {
     assert_eq!(row(&detail, &hits(vec![of_the_first_row])), 10);
     assert_eq!(
         decide(&detail, &[nothing(400), nothing(5)]).step,
-        Step::HandBack,
+        Step::LetRetry,
         "one key charges once"
     );
     detail.siblings = vec![row_before];
@@ -415,7 +415,7 @@ fn a_charge_that_took_money_and_vanished_decides_nothing() {
 }
 
 #[test]
-fn rows_9_to_12_only_a_final_word_is_final() {
+fn rows_9_to_12_only_a_final_status_is_final() {
     let of = |charges| row(&stuck(), &hits(charges));
     for class in [Class::Pending, Class::Open, Class::Unrecognised] {
         assert_eq!(
@@ -499,7 +499,7 @@ fn row_13_a_final_no_is_final_once_nothing_else_can_show_up() {
 }
 
 #[test]
-fn row_14_a_stored_ref_the_provider_does_not_know_is_handed_over() {
+fn row_14_a_stored_ref_the_provider_does_not_know_is_escalated() {
     let mut detail = stuck();
     detail.record.provider_ref = Some(ProviderRef::new("ch_1"));
     assert_eq!(row(&detail, &[nothing(400), nothing(5)]), 14);
@@ -518,13 +518,13 @@ fn row_15_one_not_found_is_no_proof() {
 }
 
 #[test]
-fn row_16_nothing_is_handed_back_while_money_may_move_for_the_order() {
+fn row_16_nothing_is_released_for_retry_while_money_may_move_for_the_order() {
     let proof = [nothing(400), nothing(5)];
     assert_eq!(
         decide(&stuck(), &proof),
         Decision {
             row: 16,
-            step: Step::HandBack
+            step: Step::LetRetry
         }
     );
     let with = |status| {
@@ -535,7 +535,7 @@ fn row_16_nothing_is_handed_back_while_money_may_move_for_the_order() {
         }];
         decide(&detail, &proof)
     };
-    assert_eq!(with(PaymentStatus::Failed).step, Step::HandBack);
+    assert_eq!(with(PaymentStatus::Failed).step, Step::LetRetry);
     let mut timed_out = stuck();
     timed_out.siblings = vec![Sibling {
         status: PaymentStatus::Failed,
@@ -594,7 +594,7 @@ fn row_16_without_lease_and_attempt_the_team_says_until_when_it_may_be_sent() {
             step: Step::Refuse(_)
         }
     ));
-    assert_eq!(by(&bare, Some(Seconds(600))).step, Step::HandBack);
+    assert_eq!(by(&bare, Some(Seconds(600))).step, Step::LetRetry);
     assert_eq!(
         by(&bare, Some(Seconds(900))).row,
         15,
@@ -708,7 +708,7 @@ proptest! {
                 prop_assert!(fresh && !live_for_another && own(charge));
                 prop_assert!(hits.iter().all(|hit| hit.class == Class::Failed));
             }
-            Step::HandBack => {
+            Step::LetRetry => {
                 prop_assert!(fresh && !live_for_another && !ever_found() && !paid_otherwise);
                 prop_assert!(detail.record.provider_ref.is_none());
             }

@@ -5,10 +5,12 @@ use payments::time::*;
 
 #[test]
 fn lengths_read_like_speech() {
-    let said: Vec<String> = [8, 1330, 85_080, 273_600].map(|s| words(Seconds(s))).into();
-    assert_eq!(said, ["8s", "22m10s", "23h38m", "3d04h"]);
+    let reported: Vec<String> = [8, 1330, 85_080, 273_600]
+        .map(|s| format_duration(Seconds(s)))
+        .into();
+    assert_eq!(reported, ["8s", "22m10s", "23h38m", "3d04h"]);
     assert_eq!(
-        (words(Seconds(u64::MAX)), clock(Instant::MAX_UTC)),
+        (format_duration(Seconds(u64::MAX)), clock(Instant::MAX_UTC)),
         (">9999d".to_owned(), "for ever".to_owned())
     );
 }

@@ -4,12 +4,12 @@ use super::decide::{Held, Next, Situation};
 use super::fence::Fence;
 use super::protocol::{Action, Protocol, Twist};
 use super::state::{
-    Broken, Change, Class, Console, KeyAge, Lease, Point, Request, Seen, Since, State,
+    Broken, Change, Class, Console, KeyAge, Lease, LookUpResult, ModelState, Point, Request, Since,
 };
 
 impl Protocol {
     /// What a look-up may see now. While a charge may still be settling, a look-up may miss any of them.
-    pub fn sights(self, state: &State, sights: &mut Vec<Seen>) {
+    pub fn sights(self, state: &ModelState, sights: &mut Vec<LookUpResult>) {
         let summed = |charges: &[Class]| {
             let count = |class| charges.iter().filter(|charge| **charge == class).count();
             match (
@@ -17,51 +17,53 @@ impl Protocol {
                 count(Class::Pending),
                 count(Class::Failed),
             ) {
-                (0, 0, 0) => Seen::Nothing,
-                (0, 0, _) => Seen::No,
-                (0, _, _) if !self.fence.is_settling(state) => Seen::Open,
-                (0, _, _) => Seen::Pending,
-                (1, 0, _) => Seen::Yes,
-                (1, _, _) => Seen::YesAndPending,
-                _ => Seen::TwoYes,
+                (0, 0, 0) => LookUpResult::Nothing,
+                (0, 0, _) => LookUpResult::No,
+                (0, _, _) if !self.fence.is_settling(state) => LookUpResult::Open,
+                (0, _, _) => LookUpResult::Pending,
+                (1, 0, _) => LookUpResult::Yes,
+                (1, _, _) => LookUpResult::YesAndPending,
+                _ => LookUpResult::TwoYes,
             }
         };
         let [first, second] = state.charges;
         let all: Vec<Class> = first.into_iter().chain(second).collect();
         sights.push(summed(&all));
         if self.fence.is_settling(state) && !all.is_empty() {
-            sights.push(Seen::Nothing);
+            sights.push(LookUpResult::Nothing);
             sights.extend(all.iter().map(|one| summed(&[*one])));
         }
         if self.strangers {
             // An index may miss a charge at any age.
-            sights.push(Seen::MaybeNothing);
+            sights.push(LookUpResult::MaybeNothing);
             if state.others {
                 // A look-up by our own key and payment does not show the other charge, one by the order does.
-                let by_key = sights.contains(&Seen::Nothing);
+                let by_key = sights.contains(&LookUpResult::Nothing);
                 for sight in sights.iter_mut() {
                     *sight = match *sight {
-                        Seen::Nothing | Seen::MaybeNothing => Seen::OthersOnly,
-                        Seen::Yes => Seen::YesAndOthers,
-                        other @ (Seen::None
-                        | Seen::Silence
-                        | Seen::No
-                        | Seen::Pending
-                        | Seen::Open
-                        | Seen::YesAndPending
-                        | Seen::TwoYes
-                        | Seen::OthersOnly
-                        | Seen::YesAndOthers) => other,
+                        LookUpResult::Nothing | LookUpResult::MaybeNothing => {
+                            LookUpResult::OthersOnly
+                        }
+                        LookUpResult::Yes => LookUpResult::YesAndOthers,
+                        other @ (LookUpResult::None
+                        | LookUpResult::NoResponse
+                        | LookUpResult::No
+                        | LookUpResult::Pending
+                        | LookUpResult::Open
+                        | LookUpResult::YesAndPending
+                        | LookUpResult::TwoYes
+                        | LookUpResult::OthersOnly
+                        | LookUpResult::YesAndOthers) => other,
                     };
                 }
-                sights.extend(by_key.then_some(Seen::Nothing));
+                sights.extend(by_key.then_some(LookUpResult::Nothing));
             }
         }
         sights.sort_unstable();
         sights.dedup();
     }
 
-    pub fn console_actions(self, state: &State, console: usize, actions: &mut Vec<Action>) {
+    pub fn console_actions(self, state: &ModelState, console: usize, actions: &mut Vec<Action>) {
         if let Console::Plan(..) = state.consoles[console] {
             actions.push(Action::Act(console));
             return;
@@ -74,14 +76,14 @@ impl Protocol {
             // What is seen under a worker's lease is overtaken when it ends, and decides nothing before.
             let mut sights = Vec::new();
             self.sights(state, &mut sights);
-            if state.evidence.latest == Seen::None {
-                sights.push(Seen::Silence);
+            if state.evidence.latest == LookUpResult::None {
+                sights.push(LookUpResult::NoResponse);
             }
             actions.extend(sights.into_iter().map(|seen| Action::Look(console, seen)));
         }
         if matches!(
             decided(self.fence, state, console),
-            Some(Next::Adopt { .. } | Next::Fail | Next::HandBack | Next::NotCharged)
+            Some(Next::Adopt { .. } | Next::Fail | Next::LetRetry | Next::NotCharged)
         ) {
             actions.push(Action::Plan(console));
         }
@@ -98,7 +100,7 @@ impl Protocol {
     }
 
     /// The console's change, with the checks of `unstuck.step_resume` under its locks.
-    pub fn act(self, state: &mut State, console: usize) {
+    pub fn act(self, state: &mut ModelState, console: usize) {
         let Console::Plan(change, since) =
             std::mem::replace(&mut state.consoles[console], Console::Idle)
         else {
@@ -119,15 +121,15 @@ impl Protocol {
             return;
         }
         match change {
-            Change::Adopt if !reads || (mine && state.evidence.latest == Seen::Yes) => {
+            Change::Adopt if !reads || (mine && state.evidence.latest == LookUpResult::Yes) => {
                 state.write(owner, Point::Succeeded);
                 state.take(Lease::Over);
             }
-            Change::Fail if mine && state.evidence.latest == Seen::No => {
+            Change::Fail if mine && state.evidence.latest == LookUpResult::No => {
                 state.write_failed(owner, false);
                 state.take(Lease::Over);
             }
-            Change::HandBack
+            Change::LetRetry
                 if state.request == Request::None
                     && record.lease == Lease::Over
                     && state.key == KeyAge::Fresh =>
@@ -138,7 +140,7 @@ impl Protocol {
                 state.write_failed(owner, false);
                 state.take(Lease::Over);
             }
-            Change::Adopt | Change::Fail | Change::HandBack | Change::NotCharged => {}
+            Change::Adopt | Change::Fail | Change::LetRetry | Change::NotCharged => {}
         }
         state.is_resume_exposed |=
             !record.point.is_done() && state.is_done() && self.has_unguarded_workers();
@@ -146,7 +148,7 @@ impl Protocol {
 }
 
 /// The product's decision for a console.
-pub fn decided(fence: Fence, state: &State, console: usize) -> Option<Next> {
+pub fn decided(fence: Fence, state: &ModelState, console: usize) -> Option<Next> {
     let record = state.record?;
     let held = match record.lease {
         Lease::Over => Held::Over,
@@ -170,7 +172,7 @@ pub fn me(console: usize) -> Lease {
 }
 
 /// A look-up, stored.
-pub fn look(state: &mut State, console: usize, seen: Seen) {
+pub fn look(state: &mut ModelState, console: usize, seen: LookUpResult) {
     let before = if state.evidence.latest == seen {
         state.evidence.by
     } else {
@@ -178,7 +180,7 @@ pub fn look(state: &mut State, console: usize, seen: Seen) {
     };
     state.evidence.latest = seen;
     // Whose look-up it was matters only where the database asks for one's own.
-    state.evidence.by = if matches!(seen, Seen::Yes | Seen::No) {
+    state.evidence.by = if matches!(seen, LookUpResult::Yes | LookUpResult::No) {
         before | 1 << console
     } else {
         0
@@ -186,7 +188,7 @@ pub fn look(state: &mut State, console: usize, seen: Seen) {
 }
 
 /// A plan for what `next_step` names, if that is a change.
-pub fn plan(fence: Fence, state: &mut State, console: usize) -> Option<()> {
+pub fn plan(fence: Fence, state: &mut ModelState, console: usize) -> Option<()> {
     let change = match decided(fence, state, console)? {
         Next::Adopt { own } => {
             if !own {
@@ -195,11 +197,11 @@ pub fn plan(fence: Fence, state: &mut State, console: usize) -> Option<()> {
             Change::Adopt
         }
         Next::Fail => Change::Fail,
-        Next::HandBack => {
+        Next::LetRetry => {
             if state.others {
-                state.fail(Broken::PaidOrderHandedBack);
+                state.fail(Broken::PaidOrderRetried);
             }
-            Change::HandBack
+            Change::LetRetry
         }
         Next::NotCharged => Change::NotCharged,
         Next::LookUp | Next::Wait | Next::Nothing | Next::Refuse(_) => return None,

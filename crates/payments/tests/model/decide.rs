@@ -15,7 +15,7 @@ use payments::terms::{Finisher, HoldKind, OperationTerms};
 use payments::time::{Instant, Seconds};
 
 use super::fence::Fence;
-use super::state::{KeyAge, Point, Seen};
+use super::state::{KeyAge, LookUpResult, Point};
 
 /// The model's tick: longer than settle time, skew and gap, so that one of it is "long enough" for each.
 const TICK: u64 = 100;
@@ -33,7 +33,7 @@ pub enum Next {
         own: bool,
     },
     Fail,
-    HandBack,
+    LetRetry,
     NotCharged,
     Nothing,
     Refuse(u8),
@@ -53,8 +53,8 @@ pub struct Situation {
     pub point: Point,
     pub held: Held,
     pub quiet: u8,
-    pub latest: Seen,
-    pub before: Seen,
+    pub latest: LookUpResult,
+    pub before: LookUpResult,
     pub key: KeyAge,
     /// Another payment of the order succeeded.
     pub others: bool,
@@ -74,20 +74,24 @@ const KEYS: [KeyAge; 4] = [
     KeyAge::Forgotten,
     KeyAge::LongForgotten,
 ];
-const BEFORE: [Seen; 3] = [Seen::None, Seen::Nothing, Seen::MaybeNothing];
-const SEEN: [Seen; 12] = [
-    Seen::None,
-    Seen::Silence,
-    Seen::Nothing,
-    Seen::MaybeNothing,
-    Seen::Yes,
-    Seen::No,
-    Seen::Pending,
-    Seen::Open,
-    Seen::YesAndPending,
-    Seen::TwoYes,
-    Seen::OthersOnly,
-    Seen::YesAndOthers,
+const BEFORE: [LookUpResult; 3] = [
+    LookUpResult::None,
+    LookUpResult::Nothing,
+    LookUpResult::MaybeNothing,
+];
+const SEEN: [LookUpResult; 12] = [
+    LookUpResult::None,
+    LookUpResult::NoResponse,
+    LookUpResult::Nothing,
+    LookUpResult::MaybeNothing,
+    LookUpResult::Yes,
+    LookUpResult::No,
+    LookUpResult::Pending,
+    LookUpResult::Open,
+    LookUpResult::YesAndPending,
+    LookUpResult::TwoYes,
+    LookUpResult::OthersOnly,
+    LookUpResult::YesAndOthers,
 ];
 
 /// Every answer, by situation.
@@ -184,7 +188,7 @@ fn ask(fence: Fence, situation: Situation) -> Next {
             own: OWN.contains(&charge.provider_ref.as_str()),
         },
         Step::FinishAsFailed { .. } => Next::Fail,
-        Step::HandBack => Next::HandBack,
+        Step::LetRetry => Next::LetRetry,
         Step::FinishAsNotCharged => Next::NotCharged,
         Step::NothingToDo => Next::Nothing,
         Step::LookUpFirst { .. } => Next::LookUp,
@@ -312,27 +316,29 @@ fn stored(s: Situation) -> Vec<evidence::Evidence> {
         others: Absence::Consistent,
     };
     let outcome = |seen| match seen {
-        Seen::None => None,
-        Seen::Silence => Some(LookupOutcome::Unreachable {
+        LookUpResult::None => None,
+        LookUpResult::NoResponse => Some(LookupOutcome::Unreachable {
             why: "time-out".to_owned(),
             retry_after_s: None,
         }),
-        Seen::Nothing => Some(nothing(Absence::Consistent)),
-        Seen::MaybeNothing => Some(nothing(Absence::MayHaveMissed)),
-        Seen::Yes => Some(found(vec![own(0, evidence::Class::Succeeded)])),
-        Seen::No => Some(found(vec![own(0, evidence::Class::Failed)])),
-        Seen::Pending => Some(found(vec![own(0, evidence::Class::Pending)])),
-        Seen::Open => Some(found(vec![own(0, evidence::Class::Open)])),
-        Seen::YesAndPending => Some(found(vec![
+        LookUpResult::Nothing => Some(nothing(Absence::Consistent)),
+        LookUpResult::MaybeNothing => Some(nothing(Absence::MayHaveMissed)),
+        LookUpResult::Yes => Some(found(vec![own(0, evidence::Class::Succeeded)])),
+        LookUpResult::No => Some(found(vec![own(0, evidence::Class::Failed)])),
+        LookUpResult::Pending => Some(found(vec![own(0, evidence::Class::Pending)])),
+        LookUpResult::Open => Some(found(vec![own(0, evidence::Class::Open)])),
+        LookUpResult::YesAndPending => Some(found(vec![
             own(0, evidence::Class::Succeeded),
             own(1, evidence::Class::Pending),
         ])),
-        Seen::TwoYes => Some(found(vec![
+        LookUpResult::TwoYes => Some(found(vec![
             own(0, evidence::Class::Succeeded),
             own(1, evidence::Class::Succeeded),
         ])),
-        Seen::OthersOnly => Some(found(vec![others()])),
-        Seen::YesAndOthers => Some(found(vec![own(0, evidence::Class::Succeeded), others()])),
+        LookUpResult::OthersOnly => Some(found(vec![others()])),
+        LookUpResult::YesAndOthers => {
+            Some(found(vec![own(0, evidence::Class::Succeeded), others()]))
+        }
     };
     let before = outcome(s.before).map(|outcome| asked(TICK + 1, outcome));
     before
@@ -361,7 +367,7 @@ fn own(number: usize, class: evidence::Class) -> Observed {
         order: Some(OrderId::new("ord_88213")),
         provider_key: Some(ProviderKey::new("pay:shop-eu:7Q4K-91ab")),
         class,
-        raw: class.word().to_lowercase(),
+        raw: class.as_str().to_lowercase(),
         money: ObservedMoney {
             amount: 12_840,
             captured: Some(if class == evidence::Class::Succeeded {

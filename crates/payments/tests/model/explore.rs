@@ -7,25 +7,25 @@ use stateright::Model;
 use super::decide::{Held, Next, Situation};
 use super::labels::{DEEDS, deed};
 use super::protocol::Protocol;
-use super::state::{Lease, Seen, State};
+use super::state::{Lease, LookUpResult, ModelState};
 
 /// What was found.
 #[derive(Debug)]
 pub struct Graph {
-    pub states: Vec<State>,
+    pub states: Vec<ModelState>,
     pub edges: usize,
     pub quiescent: usize,
     /// How often each of [`DEEDS`] was seen.
     pub deeds: [usize; DEEDS.len()],
     /// States from which neither `done` nor a hand over can be reached.
-    pub stuck: Vec<State>,
+    pub stuck: Vec<ModelState>,
     /// The same when no client comes back and no pod does anything more.
-    pub stuck_without_the_service: Vec<State>,
+    pub stuck_without_the_service: Vec<ModelState>,
 }
 
 impl Graph {
     pub fn from_protocol(model: Protocol) -> Self {
-        let mut numbers: HashMap<State, u32> = HashMap::new();
+        let mut numbers: HashMap<ModelState, u32> = HashMap::new();
         let mut states = Vec::new();
         for state in model.init_states() {
             numbers.insert(state, u32::try_from(states.len()).expect("few"));
@@ -78,11 +78,11 @@ impl Graph {
 }
 
 fn unreached(
-    states: &[State],
+    states: &[ModelState],
     back: &[(u32, u32, bool)],
     model: Protocol,
     counts: impl Fn(bool) -> bool,
-) -> Vec<State> {
+) -> Vec<ModelState> {
     let place = |number: u32| usize::try_from(number).expect("a place");
     let mut starts = vec![0_usize; states.len() + 1];
     for (to, _, service) in back {
@@ -119,7 +119,7 @@ fn unreached(
 }
 
 /// Done; or a person has it: a look-up that sees everything there is ends in a refusal with a way out.
-fn ends(model: Protocol, state: &State) -> bool {
+fn ends(model: Protocol, state: &ModelState) -> bool {
     let Some(record) = state.record else {
         return false;
     };
@@ -131,7 +131,7 @@ fn ends(model: Protocol, state: &State) -> bool {
     }
     let mut sights = Vec::new();
     model.sights(state, &mut sights);
-    let decided = |latest: Seen| {
+    let decided = |latest: LookUpResult| {
         model.fence.table().next(Situation {
             point: record.point,
             held: Held::Over,

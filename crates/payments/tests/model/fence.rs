@@ -3,7 +3,7 @@
 use std::sync::OnceLock;
 
 use super::decide::Table;
-use super::state::State;
+use super::state::ModelState;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Fence {
@@ -43,7 +43,7 @@ impl Fence {
     }
 
     /// Whether a call may still be in flight, and a look-up may miss its charge.
-    pub fn is_settling(self, state: &State) -> bool {
+    pub fn is_settling(self, state: &ModelState) -> bool {
         state.quiet <= self.life()
     }
 }

@@ -1,7 +1,9 @@
 //! A trace as a person would tell it.
 
 use super::protocol::{Action, Outcome, Who};
-use super::state::{Answer, At, Change, Class, Console, Key, Request, Seen, Since, State};
+use super::state::{
+    Answer, At, Change, Class, Console, Key, LookUpResult, ModelState, Request, Since,
+};
 
 fn who(who: Who) -> String {
     match who {
@@ -23,25 +25,25 @@ fn class(class: Class) -> &'static str {
     }
 }
 
-fn seen(seen: Seen) -> &'static str {
+fn seen(seen: LookUpResult) -> &'static str {
     match seen {
-        Seen::None | Seen::Silence => "gets no answer",
-        Seen::Nothing => "finds nothing",
-        Seen::MaybeNothing => "finds nothing in an index",
-        Seen::Yes => "finds the charge",
-        Seen::No => "finds a final no",
-        Seen::Pending => "finds a pending charge",
-        Seen::Open => "finds a charge that only the customer can finish",
-        Seen::YesAndPending => "finds the charge and a pending one",
-        Seen::TwoYes => "finds two charges",
-        Seen::OthersOnly => "finds somebody else's charge of the order",
-        Seen::YesAndOthers => "finds the charge and somebody else's",
+        LookUpResult::None | LookUpResult::NoResponse => "gets no answer",
+        LookUpResult::Nothing => "finds nothing",
+        LookUpResult::MaybeNothing => "finds nothing in an index",
+        LookUpResult::Yes => "finds the charge",
+        LookUpResult::No => "finds a final no",
+        LookUpResult::Pending => "finds a pending charge",
+        LookUpResult::Open => "finds a charge that only the customer can finish",
+        LookUpResult::YesAndPending => "finds the charge and a pending one",
+        LookUpResult::TwoYes => "finds two charges",
+        LookUpResult::OthersOnly => "finds somebody else's charge of the order",
+        LookUpResult::YesAndOthers => "finds the charge and somebody else's",
     }
 }
 
 impl Action {
     /// The step in words.
-    pub fn describe(self, before: &State, after: &State) -> String {
+    pub fn describe(self, before: &ModelState, after: &ModelState) -> String {
         let refused = |by: Who| {
             if before.get(by).current && !before.is_done() {
                 ""
@@ -61,7 +63,7 @@ impl Action {
                     who(Who::Pod(pod))
                 )
             }
-            Action::Sweep => "the recoverer takes the expired lease by itself".to_owned(),
+            Action::RecoveryPass => "the recoverer takes the expired lease by itself".to_owned(),
             Action::WriteCalled(by) => format!("{} writes provider_called{}", who(by), refused(by)),
             Action::Call(by, outcome) => {
                 let by = who(by);
@@ -69,7 +71,7 @@ impl Action {
                 match outcome {
                     Outcome::Decided {
                         class: Class::Succeeded,
-                        heard: true,
+                        received: true,
                     } if again => {
                         format!(
                             "{by} calls the provider, which repeats the charge it made under this key"
@@ -77,13 +79,13 @@ impl Action {
                     }
                     Outcome::Decided {
                         class: one,
-                        heard: true,
+                        received: true,
                     } => {
                         format!("{by} calls the provider, which {}", class(one))
                     }
                     Outcome::Decided {
                         class: one,
-                        heard: false,
+                        received: false,
                     } => {
                         format!(
                             "{by} calls the provider, which {}; the answer is lost",
@@ -97,10 +99,10 @@ impl Action {
                 }
             }
             Action::Save(by) => {
-                let heard = |class| before.get(by).at == At::Answered(Answer::Charge(class));
-                let what = if heard(Class::Succeeded) {
+                let received = |class| before.get(by).at == At::Answered(Answer::Charge(class));
+                let what = if received(Class::Succeeded) {
                     "the charge"
-                } else if heard(Class::Failed) {
+                } else if received(Class::Failed) {
                     "the final no"
                 } else if after.is_done() && !before.is_done() {
                     "the time-out as FAILED"
@@ -113,10 +115,10 @@ impl Action {
             Action::FreeLock(by) => format!("{} sets locked_at to NULL", who(by)),
             Action::WorkerLooks(by, sight) => {
                 let then = match (before.get(by).at, after.get(by).at) {
-                    (At::HandedBack, At::ToCharge(_)) => {
+                    (At::RetryRequested, At::ToCharge(_)) => {
                         " and may charge, as it was left to the service"
                     }
-                    (At::HandedBack, At::Idle) => " and gives the service retry up",
+                    (At::RetryRequested, At::Idle) => " and gives the service retry up",
                     (_, At::ToCharge(Key::New)) => " and makes a new key",
                     _ => "",
                 };
@@ -124,7 +126,7 @@ impl Action {
             }
             Action::Crash(by) => format!("{} dies", who(by)),
             Action::PickUp => "the recoverer takes the lease for the service retry".to_owned(),
-            Action::RefuseHandBack => {
+            Action::RefuseRetry => {
                 "the recoverer refuses the service retry: past its time, or another attempt"
                     .to_owned()
             }
@@ -154,8 +156,9 @@ impl Action {
             Action::Withdraw => "the service retry is withdrawn".to_owned(),
             Action::LeaseEnds => "the lease ends".to_owned(),
             Action::TimePasses => "a settle time passes".to_owned(),
-            Action::HandBackExpires => {
-                let held = before.request == Request::Live && before.recoverer.at == At::HandedBack;
+            Action::RetryRequestExpires => {
+                let held =
+                    before.request == Request::Live && before.recoverer.at == At::RetryRequested;
                 format!(
                     "the service retry expires{}",
                     if held {
@@ -203,7 +206,7 @@ pub const DEEDS: [&str; 18] = [
 
 /// Which of [`DEEDS`] a step is, if any.
 #[expect(clippy::wildcard_enum_match_arm, reason = "most steps are none")]
-pub fn deed(before: &State, action: Action, after: &State) -> Option<usize> {
+pub fn deed(before: &ModelState, action: Action, after: &ModelState) -> Option<usize> {
     let charged = before.charges != after.charges;
     let finished = !before.is_done() && after.is_done();
     let former = |by: Who| !before.get(by).current;
@@ -224,7 +227,7 @@ pub fn deed(before: &State, action: Action, after: &State) -> Option<usize> {
         ) if charged => DEEDS[15],
         Action::Call(_, Outcome::Decided { .. }) => DEEDS[1],
         Action::Lands(_) => DEEDS[2],
-        Action::Look(_, Seen::Nothing) | Action::WorkerLooks(_, Seen::Nothing)
+        Action::Look(_, LookUpResult::Nothing) | Action::WorkerLooks(_, LookUpResult::Nothing)
             if before.charges[0].is_some() =>
         {
             DEEDS[3]
@@ -234,7 +237,7 @@ pub fn deed(before: &State, action: Action, after: &State) -> Option<usize> {
         {
             DEEDS[4]
         }
-        Action::WorkerLooks(Who::Pod(_), Seen::Yes) => DEEDS[5],
+        Action::WorkerLooks(Who::Pod(_), LookUpResult::Yes) => DEEDS[5],
         Action::WriteCalled(by) | Action::Save(by) | Action::Finish(by) if former(by) => DEEDS[6],
         Action::LeaseEnds if matches!(before.lease(), super::state::Lease::Person(_)) => DEEDS[7],
         Action::Act(console) => match before.consoles[console] {
@@ -245,9 +248,11 @@ pub fn deed(before: &State, action: Action, after: &State) -> Option<usize> {
             Console::Plan(..) | Console::Idle => return None,
         },
         Action::PickUp => DEEDS[12],
-        Action::RefuseHandBack => DEEDS[13],
-        Action::HandBackExpires if before.recoverer.at == At::HandedBack => DEEDS[14],
-        Action::WorkerLooks(Who::Recoverer, Seen::Yes) if before.recoverer.at == At::HandedBack => {
+        Action::RefuseRetry => DEEDS[13],
+        Action::RetryRequestExpires if before.recoverer.at == At::RetryRequested => DEEDS[14],
+        Action::WorkerLooks(Who::Recoverer, LookUpResult::Yes)
+            if before.recoverer.at == At::RetryRequested =>
+        {
             DEEDS[16]
         }
         Action::KeyForgotten => DEEDS[17],

@@ -35,11 +35,11 @@ use stateright::{Checker, HasDiscoveries, Model};
 use explore::Graph;
 use labels::DEEDS;
 use protocol::{AFTERWARDS, FAILED, FENCE, LOST, Protocol, TWO_CHARGES, Twist};
-use state::{Broken, State};
+use state::{Broken, ModelState};
 
-type Trace = Vec<(State, Option<protocol::Action>)>;
+type Trace = Vec<(ModelState, Option<protocol::Action>)>;
 
-fn told(trace: &Trace) -> Vec<String> {
+fn reported(trace: &Trace) -> Vec<String> {
     trace
         .windows(2)
         .filter_map(|pair| Some(pair[0].1?.describe(&pair[0].0, &pair[1].0)))
@@ -57,7 +57,7 @@ fn print(title: &str, lines: &[String]) {
 fn holds_everywhere(model: Protocol) -> usize {
     let checker = model.checker().threads(2).spawn_bfs().join();
     for (property, path) in checker.discoveries() {
-        print(&format!("broken: {property}"), &told(&path.into_vec()));
+        print(&format!("broken: {property}"), &reported(&path.into_vec()));
     }
     checker.assert_properties();
     assert!(checker.is_done());
@@ -70,11 +70,11 @@ fn holds_everywhere(model: Protocol) -> usize {
 }
 
 /// Finds the shortest way to break a property, and tells it.
-fn shortest(twist: Twist, property: &'static str) -> (Vec<String>, State) {
+fn shortest(twist: Twist, property: &'static str) -> (Vec<String>, ModelState) {
     shortest_in(Protocol::with(twist), property)
 }
 
-fn shortest_in(model: Protocol, property: &'static str) -> (Vec<String>, State) {
+fn shortest_in(model: Protocol, property: &'static str) -> (Vec<String>, ModelState) {
     let twist = model.twist;
     let found = || HasDiscoveries::AnyOf(BTreeSet::from([property]));
     // Within one depth the checker keeps the last trace it meets, across depths not the shortest: so depth by depth.
@@ -91,7 +91,7 @@ fn shortest_in(model: Protocol, property: &'static str) -> (Vec<String>, State) 
     let trace = trace
         .unwrap_or_else(|| panic!("{twist:?} was not found out"))
         .into_vec();
-    let lines = told(&trace);
+    let lines = reported(&trace);
     print(&format!("{twist:?} breaks: {property}"), &lines);
     (lines, trace.last().expect("a state").0)
 }

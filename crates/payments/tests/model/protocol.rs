@@ -7,8 +7,8 @@ use stateright::{Model, Property};
 use super::console::{look, me, plan};
 use super::fence::Fence;
 use super::state::{
-    At, Broken, Class, Evidence, Key, KeyAge, Lease, Point, Record, Request, Seen, Since, State,
-    Worker,
+    At, Broken, Class, Evidence, Key, KeyAge, Lease, LookUpResult, ModelState, Point, Record,
+    Request, Since, Worker,
 };
 use super::worker::{call, free_lock};
 
@@ -96,7 +96,7 @@ pub enum Outcome {
     /// The provider decides, or says again what it decided, and is heard or not.
     Decided {
         class: Class,
-        heard: bool,
+        received: bool,
     },
     /// The caller gives up; the request arrives later, or not at all.
     Late,
@@ -112,12 +112,12 @@ pub enum Action {
     Finish(Who),
     /// After a timeout, a worker sets `locked_at` back to NULL.
     FreeLock(Who),
-    WorkerLooks(Who, Seen),
+    WorkerLooks(Who, LookUpResult),
     Crash(Who),
     PickUp,
-    RefuseHandBack,
-    Sweep,
-    Look(usize, Seen),
+    RefuseRetry,
+    RecoveryPass,
+    Look(usize, LookUpResult),
     Plan(usize),
     Act(usize),
     Hold(usize),
@@ -125,7 +125,7 @@ pub enum Action {
     Withdraw,
     LeaseEnds,
     TimePasses,
-    HandBackExpires,
+    RetryRequestExpires,
     KeyCloses,
     KeyForgotten,
     Settles(Class),
@@ -137,7 +137,7 @@ impl Action {
     /// Whether it needs a client or a pod: what must not be needed for a record to be finished.
     pub fn is_of_the_service(self) -> bool {
         match self {
-            Self::Requested(_) | Self::Sweep => true,
+            Self::Requested(_) | Self::RecoveryPass => true,
             Self::WriteCalled(who)
             | Self::Call(who, _)
             | Self::Save(who)
@@ -146,7 +146,7 @@ impl Action {
             | Self::WorkerLooks(who, _) => who != Who::Recoverer,
             Self::Crash(_)
             | Self::PickUp
-            | Self::RefuseHandBack
+            | Self::RefuseRetry
             | Self::Look(..)
             | Self::Plan(_)
             | Self::Act(_)
@@ -155,7 +155,7 @@ impl Action {
             | Self::Withdraw
             | Self::LeaseEnds
             | Self::TimePasses
-            | Self::HandBackExpires
+            | Self::RetryRequestExpires
             | Self::KeyCloses
             | Self::KeyForgotten
             | Self::Settles(_)
@@ -166,7 +166,7 @@ impl Action {
 }
 
 impl Protocol {
-    fn possible(self, state: &State, actions: &mut Vec<Action>) {
+    fn possible(self, state: &ModelState, actions: &mut Vec<Action>) {
         for pod in 0..2 {
             let open = state
                 .record
@@ -179,14 +179,14 @@ impl Protocol {
         self.worker_actions(state, Who::Recoverer, actions);
         if state.recoverer.at == At::Idle && state.record.is_some() && !state.is_done() {
             if state.request == Request::Dead {
-                actions.push(Action::RefuseHandBack);
+                actions.push(Action::RefuseRetry);
             }
             if state.lease() == Lease::Over {
                 if state.request == Request::Live {
                     actions.push(Action::PickUp);
                 }
                 if self.size == Size::Deep {
-                    actions.push(Action::Sweep);
+                    actions.push(Action::RecoveryPass);
                 }
             }
         }
@@ -197,7 +197,7 @@ impl Protocol {
     }
 
     /// The state after an action, with names kept; `None` when nothing changed.
-    pub fn step(self, before: &State, action: Action) -> Option<State> {
+    pub fn step(self, before: &ModelState, action: Action) -> Option<ModelState> {
         let mut state = *before;
         match action {
             Action::Requested(pod) => {
@@ -216,7 +216,7 @@ impl Protocol {
                 state.quiet = 0;
                 state.pods[pod] = Worker { at, current: true };
             }
-            Action::Sweep => {
+            Action::RecoveryPass => {
                 state.take(Lease::Worker);
                 state.evidence = Evidence::NONE;
                 state.quiet = 0;
@@ -232,7 +232,7 @@ impl Protocol {
             Action::FreeLock(who) => free_lock(&mut state, who),
             Action::WorkerLooks(who, seen) => self.worker_looks(&mut state, who, seen),
             Action::Crash(who) => {
-                if state.get(who).at == At::HandedBack {
+                if state.get(who).at == At::RetryRequested {
                     state.request = Request::None;
                 }
                 *state.worker(who) = Worker::IDLE;
@@ -241,11 +241,11 @@ impl Protocol {
                 state.take(Lease::Worker);
                 state.request = Request::Live;
                 state.recoverer = Worker {
-                    at: At::HandedBack,
+                    at: At::RetryRequested,
                     current: true,
                 };
             }
-            Action::RefuseHandBack | Action::Withdraw => state.request = Request::None,
+            Action::RefuseRetry | Action::Withdraw => state.request = Request::None,
             Action::Look(console, seen) => look(&mut state, console, seen),
             Action::Plan(console) => plan(self.fence, &mut state, console)?,
             Action::Act(console) => self.act(&mut state, console),
@@ -263,7 +263,7 @@ impl Protocol {
                 state.quiet = 0;
             }
             Action::TimePasses => self.time_passes(&mut state),
-            Action::HandBackExpires => state.request = Request::Dead,
+            Action::RetryRequestExpires => state.request = Request::Dead,
             Action::KeyCloses => {
                 state.key = KeyAge::Closing;
                 if state.request == Request::Live {
@@ -294,25 +294,25 @@ impl Protocol {
 }
 
 impl Model for Protocol {
-    type State = State;
+    type State = ModelState;
     type Action = Action;
 
-    fn init_states(&self) -> Vec<State> {
-        let alone = State::start(false);
+    fn init_states(&self) -> Vec<ModelState> {
+        let alone = ModelState::start(false);
         if self.strangers {
-            vec![alone, State::start(true)]
+            vec![alone, ModelState::start(true)]
         } else {
             vec![alone]
         }
     }
 
-    fn actions(&self, state: &State, actions: &mut Vec<Action>) {
+    fn actions(&self, state: &ModelState, actions: &mut Vec<Action>) {
         if state.broken.is_none() {
             self.possible(state, actions);
         }
     }
 
-    fn next_state(&self, before: &State, action: Action) -> Option<State> {
+    fn next_state(&self, before: &ModelState, action: Action) -> Option<ModelState> {
         let after = self.step(before, action)?;
         Some(if self.fold {
             after.representative(self.fence)
@@ -323,28 +323,28 @@ impl Model for Protocol {
 
     fn properties(&self) -> Vec<Property<Self>> {
         vec![
-            Property::always(TWO_CHARGES, |_, state: &State| {
+            Property::always(TWO_CHARGES, |_, state: &ModelState| {
                 state.broken != Some(Broken::TwoCharges)
             }),
-            Property::always(FENCE, |_, state: &State| {
+            Property::always(FENCE, |_, state: &ModelState| {
                 state.broken != Some(Broken::FormerOwnerWrote)
             }),
-            Property::always(OVERWRITTEN, |_, state: &State| {
+            Property::always(OVERWRITTEN, |_, state: &ModelState| {
                 state.broken != Some(Broken::ResumeOverwritten)
             }),
-            Property::always(LOST, |_, state: &State| {
+            Property::always(LOST, |_, state: &ModelState| {
                 state.broken != Some(Broken::RecordLost)
             }),
-            Property::always(SUCCEEDED, |_, state: &State| {
+            Property::always(SUCCEEDED, |_, state: &ModelState| {
                 state.broken != Some(Broken::SucceededWithoutCharge)
             }),
-            Property::always(FAILED, |_, state: &State| {
+            Property::always(FAILED, |_, state: &ModelState| {
                 state.broken != Some(Broken::FailedWithoutProof)
             }),
-            Property::always(PAID_ORDER, |_, state: &State| {
-                state.broken != Some(Broken::PaidOrderHandedBack)
+            Property::always(PAID_ORDER, |_, state: &ModelState| {
+                state.broken != Some(Broken::PaidOrderRetried)
             }),
-            Property::always(AFTERWARDS, |_, state: &State| {
+            Property::always(AFTERWARDS, |_, state: &ModelState| {
                 state.broken != Some(Broken::ChargedAfterFailed)
             }),
         ]

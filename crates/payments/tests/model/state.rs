@@ -67,7 +67,7 @@ pub enum At {
     ToFinish,
     ToLookUp,
     /// The recoverer, with a hand back in its hands: the lease is taken, the look-up still to be made.
-    HandedBack,
+    RetryRequested,
 }
 
 /// A pod with a request, or the recoverer. `current`: the attempt it was given is still the record's.
@@ -97,7 +97,7 @@ impl Worker {
 pub enum Change {
     Adopt,
     Fail,
-    HandBack,
+    LetRetry,
     NotCharged,
 }
 
@@ -121,10 +121,10 @@ pub enum Console {
 
 /// What a look-up saw.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub enum Seen {
+pub enum LookUpResult {
     None,
     /// No answer that means anything.
-    Silence,
+    NoResponse,
     Nothing,
     /// Nothing, from an index that may have missed it.
     MaybeNothing,
@@ -145,17 +145,17 @@ pub enum Seen {
 /// Evidence that can still decide something: the newest, and the one before it, a gap earlier, if it saw nothing.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
 pub struct Evidence {
-    pub latest: Seen,
+    pub latest: LookUpResult,
     /// Which consoles stored a look-up that saw this: bit 0 and bit 1.
     pub by: u8,
-    pub before: Seen,
+    pub before: LookUpResult,
 }
 
 impl Evidence {
     pub const NONE: Self = Self {
-        latest: Seen::None,
+        latest: LookUpResult::None,
         by: 0,
-        before: Seen::None,
+        before: LookUpResult::None,
     };
 }
 
@@ -196,11 +196,11 @@ pub enum Broken {
     FailedWithoutProof,
     ChargedAfterFailed,
     /// Handed back, or charged by the recoverer, although another payment paid the order.
-    PaidOrderHandedBack,
+    PaidOrderRetried,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct State {
+pub struct ModelState {
     pub record: Option<Record>,
     pub pods: [Worker; 2],
     pub recoverer: Worker,
@@ -221,7 +221,7 @@ pub struct State {
     pub broken: Option<Broken>,
 }
 
-impl State {
+impl ModelState {
     pub fn start(others: bool) -> Self {
         Self {
             record: None,
@@ -260,7 +260,7 @@ impl State {
     pub fn representative(mut self, fence: Fence) -> Self {
         let done = self.is_done();
         for worker in self.pods.iter_mut().chain([&mut self.recoverer]) {
-            if fence != Fence::Attempt && !matches!(worker.at, At::Idle | At::HandedBack) {
+            if fence != Fence::Attempt && !matches!(worker.at, At::Idle | At::RetryRequested) {
                 // Without an attempt, a former owner can do everything that the owner can.
                 worker.current = true;
             }

@@ -5,13 +5,13 @@ use super::decide::{Held, Next, Situation};
 use super::fence::Fence;
 use super::protocol::{Action, Outcome, Protocol, Size, Twist, Who};
 use super::state::{
-    Answer, At, Broken, Class, Console, Evidence, Key, KeyAge, Lease, Point, Request, Seen, Since,
-    State, Worker,
+    Answer, At, Broken, Class, Console, Evidence, Key, KeyAge, Lease, LookUpResult, ModelState,
+    Point, Request, Since, Worker,
 };
 
 impl Protocol {
     /// Whether a worker's write goes through.
-    fn guarded(self, state: &State, who: Who) -> bool {
+    fn guarded(self, state: &ModelState, who: Who) -> bool {
         match self.fence {
             // `WHERE status = 'processing' AND attempt = $n`
             Fence::Attempt => {
@@ -24,12 +24,12 @@ impl Protocol {
     }
 
     /// Whether the service means this worker to write to an open record. Without an attempt, every worker may.
-    fn may_write(self, state: &State, who: Who) -> bool {
+    fn may_write(self, state: &ModelState, who: Who) -> bool {
         self.fence != Fence::Attempt || state.get(who).current
     }
 
     /// `provider_called` is written before the first byte goes out.
-    pub fn write_called(self, state: &mut State, who: Who) {
+    pub fn write_called(self, state: &mut ModelState, who: Who) {
         let At::ToCharge(key) = state.get(who).at else {
             return;
         };
@@ -51,14 +51,14 @@ impl Protocol {
         *state.worker(who) = Worker::at(then, state.get(who).current);
     }
 
-    pub fn finish(self, state: &mut State, who: Who) {
+    pub fn finish(self, state: &mut ModelState, who: Who) {
         if self.guarded(state, who) {
             state.write(self.may_write(state, who), Point::Succeeded);
         }
         *state.worker(who) = Worker::IDLE;
     }
 
-    pub fn worker_actions(self, state: &State, who: Who, actions: &mut Vec<Action>) {
+    pub fn worker_actions(self, state: &ModelState, who: Who, actions: &mut Vec<Action>) {
         match state.get(who).at {
             At::Idle => return,
             At::ToCharge(_) => actions.push(Action::WriteCalled(who)),
@@ -74,12 +74,12 @@ impl Protocol {
                     None => &[Class::Succeeded, Class::Failed],
                 };
                 for class in decided {
-                    for heard in [true, false] {
+                    for received in [true, false] {
                         actions.push(Action::Call(
                             who,
                             Outcome::Decided {
                                 class: *class,
-                                heard,
+                                received,
                             },
                         ));
                     }
@@ -99,8 +99,8 @@ impl Protocol {
                 }
             }
             At::ToFinish => actions.push(Action::Finish(who)),
-            At::ToLookUp | At::HandedBack => {
-                let mut sights = vec![Seen::Silence];
+            At::ToLookUp | At::RetryRequested => {
+                let mut sights = vec![LookUpResult::NoResponse];
                 self.sights(state, &mut sights);
                 actions.extend(
                     sights
@@ -112,7 +112,7 @@ impl Protocol {
         actions.push(Action::Crash(who));
     }
 
-    pub fn save(self, state: &mut State, who: Who) {
+    pub fn save(self, state: &mut ModelState, who: Who) {
         let At::Answered(answer) = state.get(who).at else {
             return;
         };
@@ -138,7 +138,7 @@ impl Protocol {
     }
 
     /// The product's decision for the recoverer, which took the lease a moment ago.
-    pub fn recoverers_step(self, state: &State, seen: Seen) -> Next {
+    pub fn recoverers_step(self, state: &ModelState, seen: LookUpResult) -> Next {
         let after = self.twist == Twist::DecideAfterTake;
         self.fence.table().next(Situation {
             point: state.record.map_or(Point::Created, |record| record.point),
@@ -151,14 +151,14 @@ impl Protocol {
         })
     }
 
-    pub fn worker_looks(self, state: &mut State, who: Who, seen: Seen) {
+    pub fn worker_looks(self, state: &mut ModelState, who: Who, seen: LookUpResult) {
         let retry = if self.twist == Twist::NewKeyOnRetry {
             Key::New
         } else {
             Key::Own
         };
         let worker = state.get(who);
-        let then = if worker.at == At::HandedBack {
+        let then = if worker.at == At::RetryRequested {
             let step = self.recoverers_step(state, seen);
             let in_time = state.request == Request::Live;
             state.request = Request::None;
@@ -171,13 +171,13 @@ impl Protocol {
                     At::Answered(Answer::Charge(Class::Succeeded))
                 }
                 Next::Fail => At::Answered(Answer::Charge(Class::Failed)),
-                Next::HandBack if in_time => {
+                Next::LetRetry if in_time => {
                     if state.others {
-                        state.fail(Broken::PaidOrderHandedBack);
+                        state.fail(Broken::PaidOrderRetried);
                     }
                     At::ToCharge(retry)
                 }
-                Next::HandBack
+                Next::LetRetry
                 | Next::NotCharged
                 | Next::LookUp
                 | Next::Wait
@@ -186,25 +186,27 @@ impl Protocol {
             }
         } else {
             match seen {
-                Seen::Yes | Seen::YesAndOthers => At::Answered(Answer::Charge(Class::Succeeded)),
-                Seen::No => At::Answered(Answer::Charge(Class::Failed)),
+                LookUpResult::Yes | LookUpResult::YesAndOthers => {
+                    At::Answered(Answer::Charge(Class::Succeeded))
+                }
+                LookUpResult::No => At::Answered(Answer::Charge(Class::Failed)),
                 // A stored ref is verified by itself; without one, what is absent is charged, with the same key.
-                Seen::Nothing | Seen::MaybeNothing | Seen::OthersOnly
+                LookUpResult::Nothing | LookUpResult::MaybeNothing | LookUpResult::OthersOnly
                     if state
                         .record
                         .is_some_and(|record| record.point != Point::Charged) =>
                 {
                     At::ToCharge(retry)
                 }
-                Seen::Nothing
-                | Seen::MaybeNothing
-                | Seen::OthersOnly
-                | Seen::None
-                | Seen::Silence
-                | Seen::Pending
-                | Seen::Open
-                | Seen::YesAndPending
-                | Seen::TwoYes => At::Answered(Answer::Lost),
+                LookUpResult::Nothing
+                | LookUpResult::MaybeNothing
+                | LookUpResult::OthersOnly
+                | LookUpResult::None
+                | LookUpResult::NoResponse
+                | LookUpResult::Pending
+                | LookUpResult::Open
+                | LookUpResult::YesAndPending
+                | LookUpResult::TwoYes => At::Answered(Answer::Lost),
             }
         };
         *state.worker(who) = Worker::at(then, worker.current);
@@ -212,7 +214,7 @@ impl Protocol {
 }
 
 /// Ends the lease and leaves every column as it was before the lease was taken.
-pub fn free_lock(state: &mut State, who: Who) {
+pub fn free_lock(state: &mut ModelState, who: Who) {
     *state.worker(who) = Worker::IDLE;
     if let Some(record) = &mut state.record {
         record.lease = Lease::Over;
@@ -226,14 +228,14 @@ pub fn free_lock(state: &mut State, who: Who) {
     }
 }
 
-pub fn call(state: &mut State, who: Who, outcome: Outcome) {
+pub fn call(state: &mut ModelState, who: Who, outcome: Outcome) {
     let At::BeforeCall(key) = state.get(who).at else {
         return;
     };
     let answer = match outcome {
-        Outcome::Decided { class, heard } => {
+        Outcome::Decided { class, received } => {
             state.charge(key, class);
-            if heard {
+            if received {
                 Answer::Charge(class)
             } else {
                 Answer::Lost

@@ -3,12 +3,12 @@
 use super::fence::Fence;
 use super::protocol::{Action, Protocol, Twist, Who};
 use super::state::{
-    At, Broken, Class, Console, Evidence, Key, KeyAge, Lease, Point, Request, Seen, Since, State,
-    Worker,
+    At, Broken, Class, Console, Evidence, Key, KeyAge, Lease, LookUpResult, ModelState, Point,
+    Request, Since, Worker,
 };
 
 impl Protocol {
-    pub fn event_actions(self, state: &State, actions: &mut Vec<Action>) {
+    pub fn event_actions(self, state: &ModelState, actions: &mut Vec<Action>) {
         if state.flying {
             let honoured = state.key.is_honoured();
             match state.charges[0].filter(|_| honoured) {
@@ -35,7 +35,7 @@ impl Protocol {
         }
         actions.push(Action::TimePasses);
         if state.request == Request::Live {
-            actions.push(Action::HandBackExpires);
+            actions.push(Action::RetryRequestExpires);
         }
         // The margin is longer than it takes from the check of the key's age to the call's arrival.
         let calls = |worker: &Worker| matches!(worker.at, At::BeforeCall(_));
@@ -49,27 +49,27 @@ impl Protocol {
         }
     }
 
-    pub fn time_passes(self, state: &mut State) {
+    pub fn time_passes(self, state: &mut ModelState) {
         state.plans(Since::Changed);
         let latest = state.evidence.latest;
-        let before = if matches!(latest, Seen::Nothing | Seen::MaybeNothing) {
+        let before = if matches!(latest, LookUpResult::Nothing | LookUpResult::MaybeNothing) {
             latest
         } else {
-            Seen::None
+            LookUpResult::None
         };
         state.evidence = Evidence {
             before,
             ..Evidence::NONE
         };
         // The recoverer's own lease does not count while it decides on the record as it found it.
-        let own = state.recoverer.at == At::HandedBack && state.recoverer.current;
+        let own = state.recoverer.at == At::RetryRequested && state.recoverer.current;
         if state.lease() != Lease::Worker || own {
             state.quiet = (state.quiet + 1).min(self.fence.longest_quiet());
             // Nothing is in flight for longer than the settle time, and a call that did not leave in time never does.
             state.flying &= self.fence.is_settling(state);
             for who in [Who::Pod(0), Who::Pod(1), Who::Recoverer] {
                 if !self.survives_settle_time(state, who) {
-                    if state.get(who).at == At::HandedBack {
+                    if state.get(who).at == At::RetryRequested {
                         state.request = Request::None;
                     }
                     *state.worker(who) = Worker::IDLE;
@@ -82,14 +82,14 @@ impl Protocol {
     }
 
     /// Whether a worker can go on when a settle time has passed since the last worker's lease.
-    fn survives_settle_time(self, state: &State, who: Who) -> bool {
+    fn survives_settle_time(self, state: &ModelState, who: Who) -> bool {
         match state.get(who).at {
             At::Idle => true,
             At::BeforeCall(_) => self.twist == Twist::CallAtAnyAge,
             // The lease that is live is the recoverer's own.
-            At::HandedBack if state.lease() == Lease::Worker => true,
+            At::RetryRequested if state.lease() == Lease::Worker => true,
             // These may still call, and only the schema with an attempt would show when.
-            At::ToCharge(_) | At::ToLookUp | At::HandedBack => self.fence == Fence::Attempt,
+            At::ToCharge(_) | At::ToLookUp | At::RetryRequested => self.fence == Fence::Attempt,
             At::Answered(_) | At::ToFinish => {
                 self.fence != Fence::WorkerLife || self.twist == Twist::WorkerLifeTooShort
             }
@@ -106,7 +106,7 @@ impl Protocol {
     }
 }
 
-impl State {
+impl ModelState {
     pub fn worker(&mut self, who: Who) -> &mut Worker {
         match who {
             Who::Pod(pod) => &mut self.pods[pod],
@@ -174,10 +174,10 @@ impl State {
     /// Written by somebody who has the provider's word, or none: then it must be proven that nothing was charged.
     pub fn write_failed(&mut self, owner: bool, by_the_service: bool) {
         self.write(owner, Point::Failed);
-        let said_no = self.took(Class::Failed) > 0;
+        let was_rejected = self.took(Class::Failed) > 0;
         let absent = self.charges == [None; 2] && !self.flying && !by_the_service;
         let moved = self.took(Class::Succeeded) + self.took(Class::Pending) > 0;
-        if moved || !(said_no || absent) {
+        if moved || !(was_rejected || absent) {
             self.fail(Broken::FailedWithoutProof);
         }
     }

@@ -9,7 +9,7 @@ use super::super::object::{DISPUTE, ObjectKind, ObjectRole, RelatedList};
 use super::super::page::Page;
 use super::super::read::{self, Charge};
 use super::super::template::{Id, Template, Values};
-use super::{Asking, Expectation, Rest, silent};
+use super::{Asking, Completeness, Expectation, no_response};
 
 /// The longest chain is a Checkout Session, its invoice, that invoice's charge and its payment intent.
 const MOST_HOPS: usize = 3;
@@ -20,15 +20,15 @@ impl Asking<'_> {
         &self,
         id: &ProviderRef,
         steps: &mut Vec<LookupStep>,
-    ) -> Result<Option<Charge>, Rest> {
-        let mut outcome = Err(silent("this provider has no look-up by charge id"));
+    ) -> Result<Option<Charge>, Completeness> {
+        let mut outcome = Err(no_response("this provider has no look-up by charge id"));
         for look_up in &self.adapter.look_ups {
             if look_up.matched != Some(Id::ProviderRef) || !self.adapter.sends(look_up, Some(id)) {
                 continue;
             }
             match self.by_id_with(look_up, id, steps).await {
                 Ok(None) => outcome = Ok(None),
-                Err(unfit @ Rest::NotAsked(_)) => outcome = outcome.or(Err(unfit)),
+                Err(unfit @ Completeness::NotAsked(_)) => outcome = outcome.or(Err(unfit)),
                 found => return found,
             }
         }
@@ -40,7 +40,7 @@ impl Asking<'_> {
         look_up: &LookUp,
         id: &ProviderRef,
         steps: &mut Vec<LookupStep>,
-    ) -> Result<Option<Charge>, Rest> {
+    ) -> Result<Option<Charge>, Completeness> {
         let target = target(&look_up.path, id, look_up.values)?;
         let Some(json) = self.request(look_up.into(), &target, steps).await? else {
             return Ok(None);
@@ -48,12 +48,12 @@ impl Asking<'_> {
         let mut charges = match &look_up.shape {
             Shape::One => {
                 let object = self.adapter.object(&look_up.object);
-                let item = look_up.item_of(&json).map_err(silent)?;
+                let item = look_up.item_of(&json).map_err(no_response)?;
                 vec![read::charge(self.adapter, object, item)]
             }
             Shape::List { .. } => {
                 let page = Page::read(self.adapter, look_up, &json, None);
-                page.map_err(silent)?.charges
+                page.map_err(no_response)?.charges
             }
         };
         let is_empty = charges.is_empty();
@@ -61,7 +61,7 @@ impl Asking<'_> {
         // If several attempts share the id, use the one that moved money.
         charges.sort_by_key(|charge| charge.class.moved_money());
         match charges.pop() {
-            None if !is_empty => Err(silent(
+            None if !is_empty => Err(no_response(
                 "the provider returned another charge than the requested one",
             )),
             found => Ok(found),
@@ -73,7 +73,7 @@ impl Asking<'_> {
         &mut self,
         mut charge: Charge,
         steps: &mut Vec<LookupStep>,
-    ) -> Result<Charge, Rest> {
+    ) -> Result<Charge, Completeness> {
         for _ in 0..MOST_HOPS {
             let Some(id) = charge.refers_to().cloned() else {
                 break;
@@ -90,7 +90,7 @@ impl Asking<'_> {
                 // A charge that was found is not lost because its payment intent could not be read.
                 (Ok(None) | Err(_), ObjectRole::Charge) => break,
                 (Ok(None), ObjectRole::Wrapper) => {
-                    return Err(silent(format!(
+                    return Err(no_response(format!(
                         "the response refers to {id}, which the provider does not know"
                     )));
                 }
@@ -106,7 +106,7 @@ impl Asking<'_> {
         charge: &Charge,
         object: &ObjectKind,
         steps: &mut Vec<LookupStep>,
-    ) -> Result<Option<Charge>, Rest> {
+    ) -> Result<Option<Charge>, Completeness> {
         let (Some(list), Some(id)) = (&object.of_charge, charge.refs.first()) else {
             return Ok(None);
         };
@@ -153,7 +153,7 @@ impl Asking<'_> {
         object: &ObjectKind,
         id: &ProviderRef,
         steps: &mut Vec<LookupStep>,
-    ) -> Result<Vec<Charge>, Rest> {
+    ) -> Result<Vec<Charge>, Completeness> {
         let target = target(&list.path, id, Values::Any)?;
         let json = self.request(Expectation::default(), &target, steps).await?;
         let items = json.as_ref().and_then(|json| json.at(&list.items));
@@ -166,9 +166,9 @@ impl Asking<'_> {
         &self,
         object: &ObjectKind,
         list: Option<&Json>,
-    ) -> Result<Vec<Charge>, Rest> {
+    ) -> Result<Vec<Charge>, Completeness> {
         let Some(Json::List(items)) = list else {
-            return Err(silent(
+            return Err(no_response(
                 "the response has no list where the adapter expects one",
             ));
         };
@@ -179,7 +179,11 @@ impl Asking<'_> {
     }
 }
 
-pub(super) fn target(path: &Template, id: &ProviderRef, values: Values) -> Result<String, Rest> {
+pub(super) fn target(
+    path: &Template,
+    id: &ProviderRef,
+    values: Values,
+) -> Result<String, Completeness> {
     let ids = |wanted| (wanted == Id::ProviderRef).then(|| id.as_str().to_owned());
-    path.fill(ids, None, values).map_err(Rest::NotAsked)
+    path.fill(ids, None, values).map_err(Completeness::NotAsked)
 }

@@ -11,7 +11,7 @@ use super::super::page;
 use super::super::read::{self, Charge};
 use super::account_list::AccountRequest;
 use super::follow::target;
-use super::{Asking, Expectation, Rest, silent};
+use super::{Asking, Completeness, Expectation, no_response};
 use crate::template::Values;
 
 /// The JSON field under which the follow-up's list is added to the charge, so that the adapter's
@@ -26,7 +26,7 @@ impl Asking<'_> {
         listed: Charge,
         query: &Query,
         steps: &mut Vec<LookupStep>,
-    ) -> Result<Charge, Rest> {
+    ) -> Result<Charge, Completeness> {
         let Some(id) = &listed.own_id else {
             return Ok(listed);
         };
@@ -36,7 +36,7 @@ impl Asking<'_> {
             None => return Ok(listed),
         };
         let unknown = || {
-            silent(format!(
+            no_response(format!(
                 "the provider lists {id}, but does not know that id"
             ))
         };
@@ -123,7 +123,7 @@ impl Asking<'_> {
     ) -> Result<Option<Json>, String> {
         match self.request(expected, target, steps).await {
             Ok(json) => Ok(json),
-            Err(Rest::Silent { why, .. }) => Err(why),
+            Err(Completeness::NoResponse { why, .. }) => Err(why),
             Err(_) => Err("the provider gave no usable response".to_owned()),
         }
     }

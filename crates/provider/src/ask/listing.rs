@@ -11,7 +11,7 @@ use payments::time::{Instant, Seconds};
 use super::super::adapter::LookUp;
 use super::super::object::ObjectKind;
 use super::super::read::Charge;
-use super::{Asking, Listed, Rest, Wanted};
+use super::{Asking, Completeness, ListCondition, Listed};
 
 /// The number of pages of a [`ChargeList`] that are in memory at once.
 const PAGES_AT_ONCE: usize = 6;
@@ -75,20 +75,24 @@ pub struct Changes {
 
 impl Asking<'_> {
     /// Reads the next pages of a list. Fails if the list cannot be read completely.
-    pub async fn pages(&mut self, look_up: &LookUp, mut list: ChargeList) -> Result<Pages, Rest> {
+    pub async fn pages(
+        &mut self,
+        look_up: &LookUp,
+        mut list: ChargeList,
+    ) -> Result<Pages, Completeness> {
         self.account.clone_from(&list.account);
         let cursor = list.cursor.take();
         let mut listed = self
             .list_of_time(look_up, list.window, cursor, PAGES_AT_ONCE)
             .await;
         let has_more = match listed.rest {
-            Rest::None => false,
-            Rest::TooLong(_) => true,
-            rest @ (Rest::Unpaged
-            | Rest::Foreign
-            | Rest::Silent { .. }
-            | Rest::NotAsked(_)
-            | Rest::Unsupported(_)) => return Err(rest),
+            Completeness::Complete => false,
+            Completeness::TooLong(_) => true,
+            rest @ (Completeness::Unpaged
+            | Completeness::FilterIgnored
+            | Completeness::NoResponse { .. }
+            | Completeness::NotAsked(_)
+            | Completeness::Unsupported(_)) => return Err(rest),
         };
         list.cursor = listed.cursor;
         let steps = &mut listed.steps;
@@ -106,7 +110,7 @@ impl Asking<'_> {
         let mut fields = Vec::with_capacity(charges.len());
         for charge in charges {
             let charge = self.with_disputes(charge, steps).await;
-            observed.push(charge.whole.map_err(super::silent)?);
+            observed.push(charge.whole.map_err(super::no_response)?);
             fields.push(charge.link_fields);
         }
         Ok(Pages {
@@ -124,7 +128,7 @@ impl Asking<'_> {
         charges: &mut [Charge],
         list: &mut ChargeList,
         steps: &mut Vec<LookupStep>,
-    ) -> Result<(), Rest> {
+    ) -> Result<(), Completeness> {
         let oldest = charges.iter().filter_map(|one| one.created_at).min();
         let newest = charges.iter().filter_map(|one| one.created_at).max();
         if let (Some(oldest), Some(newest), Some(look_up)) =
@@ -139,7 +143,7 @@ impl Asking<'_> {
                 .list_of_time(look_up, window, None, self.limits.pages)
                 .await;
             steps.extend(listed.steps);
-            if matches!(listed.rest, Rest::Silent { .. }) {
+            if matches!(listed.rest, Completeness::NoResponse { .. }) {
                 return Err(listed.rest);
             }
             list.wrappers.extend(listed.charges);
@@ -161,13 +165,13 @@ impl Asking<'_> {
     }
 
     /// Lists the refunds and disputes of a period.
-    pub async fn changes(&self, window: Window) -> Result<Changes, Rest> {
+    pub async fn changes(&self, window: Window) -> Result<Changes, Completeness> {
         let mut changes = Changes::default();
         for look_up in &self.adapter.changes {
             let listed = self
                 .list_of_time(look_up, window, None, self.limits.pages)
                 .await;
-            if listed.rest != Rest::None {
+            if listed.rest != Completeness::Complete {
                 return Err(listed.rest);
             }
             changes.requests = changes.requests.saturating_add(listed.steps.len());
@@ -188,13 +192,13 @@ impl Asking<'_> {
         let mut listed = Listed::from_page(cursor);
         listed.rest = match look_up.path.at(window) {
             Ok(target) => {
-                let wanted = Wanted::MadeIn(Some(window));
+                let wanted = ListCondition::MadeIn(Some(window));
                 let (Ok(rest) | Err(rest)) = self
                     .read(look_up, &target, pages, wanted, &mut listed)
                     .await;
                 rest
             }
-            Err(why) => Rest::NotAsked(why),
+            Err(why) => Completeness::NotAsked(why),
         };
         listed
     }

@@ -17,7 +17,7 @@ use super::super::clock;
 use super::super::read::Charge;
 use super::super::window::Span;
 use super::together::{AT_ONCE, Searches};
-use super::{Asking, Listed, Rest, Trace};
+use super::{Asking, Completeness, Listed, Trace};
 
 /// The number of pages that are read one after another before a list counts as long.
 const FIRST_PAGES: usize = 2;
@@ -46,7 +46,7 @@ impl Listed {
     }
 
     fn has_more(&self) -> bool {
-        matches!(self.rest, Rest::TooLong(_))
+        matches!(self.rest, Completeness::TooLong(_))
     }
 
     /// Adds the pages that followed.
@@ -99,7 +99,7 @@ impl<'a> Asking<'a> {
         self.lists.append(&mut searched);
         if slices
             .iter()
-            .any(|slice| slice.listed.rest == Rest::Foreign)
+            .any(|slice| slice.listed.rest == Completeness::FilterIgnored)
         {
             // The provider does not filter so finely, so the list is read as a whole.
             let rest = self
@@ -116,7 +116,7 @@ impl<'a> Asking<'a> {
             slices.extend(own.read_unindexed(look_up, window, now).await);
             let mut list = joined(first, slices);
             let pages = list.steps.len();
-            list.rest = list.rest.max(Rest::TooLong(pages));
+            list.rest = list.rest.max(Completeness::TooLong(pages));
             return with_summary(list, in_a_row);
         }
         own.finish_slices(look_up, &mut slices, budget - SLICES)
@@ -154,7 +154,8 @@ impl<'a> Asking<'a> {
 
     /// Reads on until every slice has ended, one has failed, or `budget` more pages were read.
     async fn finish_slices(&self, look_up: &LookUp, slices: &mut [Slice], mut budget: usize) {
-        let is_sound = |slice: &Slice| slice.listed.has_more() || slice.listed.rest == Rest::None;
+        let is_sound =
+            |slice: &Slice| slice.listed.has_more() || slice.listed.rest == Completeness::Complete;
         while budget > 0 && slices.iter().all(is_sound) {
             let open = slices.iter_mut().filter(|slice| slice.listed.has_more());
             let open: Vec<&mut Slice> = open.take(budget).collect();
@@ -201,7 +202,10 @@ impl<'a> Asking<'a> {
         let mut stored = Vec::new();
         for query in queries {
             let searches = self.search_results(query);
-            if !searches.iter().any(|list| list.rest < Rest::TooLong(0)) {
+            if !searches
+                .iter()
+                .any(|list| list.rest < Completeness::TooLong(0))
+            {
                 return false;
             }
             let mut charges = searches.iter().flat_map(|list| &list.charges);
@@ -254,7 +258,7 @@ impl<'a> Asking<'a> {
 
 /// Joins the first pages of a list and its slices. Each object is kept once, as it was read last.
 fn joined(mut first: Listed, slices: Vec<Slice>) -> Listed {
-    first.rest = Rest::None;
+    first.rest = Completeness::Complete;
     for Slice { mut listed, .. } in slices {
         first.rest = first.rest.max(listed.rest);
         first.charges.append(&mut listed.charges);
@@ -270,7 +274,7 @@ fn joined(mut first: Listed, slices: Vec<Slice>) -> Listed {
 
 fn with_limit(mut list: Listed, pages: usize) -> Listed {
     if list.has_more() {
-        list.rest = Rest::TooLong(pages);
+        list.rest = Completeness::TooLong(pages);
     }
     list
 }

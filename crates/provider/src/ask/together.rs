@@ -16,7 +16,7 @@ use super::super::adapter::{Consistency, LookUp, Shape};
 use super::super::get_only::Reply;
 use super::super::pace::AnyOf;
 use super::super::template::{self, Id};
-use super::{Asking, Listed, Rest, Trace, Wanted};
+use super::{Asking, Completeness, ListCondition, Listed, Trace};
 
 /// The number of look-ups or searches that run at the same time.
 pub const AT_ONCE: usize = 12;
@@ -152,11 +152,16 @@ impl<'a> Asking<'a> {
 
     /// Returns the list of one payment by one of its ids.
     pub(super) async fn read_for(&self, look_up: &LookUp, target: &str, query: &Query) -> Listed {
-        self.read_whole(look_up, target, Wanted::of(look_up, query, None))
+        self.read_whole(look_up, target, ListCondition::of(look_up, query, None))
             .await
     }
 
-    async fn read_whole(&self, look_up: &LookUp, target: &str, wanted: Wanted<'_>) -> Listed {
+    async fn read_whole(
+        &self,
+        look_up: &LookUp,
+        target: &str,
+        wanted: ListCondition<'_>,
+    ) -> Listed {
         let mut list = Listed::from_page(None);
         let (Ok(rest) | Err(rest)) = self
             .read(look_up, target, self.limits.pages, wanted, &mut list)
@@ -276,7 +281,7 @@ impl<'a> Asking<'a> {
         };
         let own = self.fork(first.key.0.clone());
         let mut all = own
-            .read_whole(first.look_up, &target, Wanted::Anything)
+            .read_whole(first.look_up, &target, ListCondition::Anything)
             .await;
         let charges = std::mem::take(&mut all.charges);
         let is_asked_for = |charge: &super::Charge| {
@@ -284,7 +289,7 @@ impl<'a> Asking<'a> {
                 .iter()
                 .any(|one| charge.carries(one.query, id) == Some(true))
         };
-        if all.rest != Rest::None || !charges.iter().all(is_asked_for) {
+        if all.rest != Completeness::Complete || !charges.iter().all(is_asked_for) {
             return Lists::new();
         }
         let mut lists = Lists::new();

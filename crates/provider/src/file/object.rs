@@ -16,7 +16,7 @@ pub fn main(section: &mut Section<'_>) -> ObjectKind {
             .map(fields)
             .unwrap_or_default(),
         words: required_section(section, "status")
-            .map(state::words)
+            .map(state::status_classes)
             .unwrap_or_default(),
         states: section
             .sections("state")

@@ -7,8 +7,8 @@ use toml::de::DeValue;
 
 use payments::evidence::Class;
 
-use super::super::adapter::State;
-use super::super::condition::{Condition, Wanted};
+use super::super::adapter::CompoundState;
+use super::super::condition::{Condition, ExpectedValue};
 use super::super::declared::Section;
 use super::super::json::{Json, Pointer};
 use super::{one_of, optional_text};
@@ -26,7 +26,7 @@ const CLASSES: [(&str, Class); 9] = [
 ];
 
 /// Parses the class of each status. A status may be in only one class.
-pub fn words(mut section: Section<'_>) -> BTreeMap<String, Class> {
+pub fn status_classes(mut section: Section<'_>) -> BTreeMap<String, Class> {
     let mut words = BTreeMap::new();
     for (key, class) in CLASSES {
         let Some(listed) = section.texts(key) else {
@@ -44,7 +44,7 @@ pub fn words(mut section: Section<'_>) -> BTreeMap<String, Class> {
 }
 
 /// Parses one `[[state]]`, which has a class and the conditions for it.
-pub fn read(mut section: Section<'_>) -> Option<State> {
+pub fn read(mut section: Section<'_>) -> Option<CompoundState> {
     section.require("class");
     let classes = [CLASSES.as_slice(), &[("unrecognised", Class::Unrecognised)]].concat();
     let class = section.parsed("class", |word| one_of(word, &classes));
@@ -52,7 +52,7 @@ pub fn read(mut section: Section<'_>) -> Option<State> {
     let when = section.section("when").map(condition);
     let label = optional_text(&mut section, "label");
     section.close();
-    Some(State {
+    Some(CompoundState {
         class: class?.into_inner(),
         when: when?,
         label,
@@ -82,20 +82,20 @@ pub fn condition(mut conditions: Section<'_>) -> Condition {
 
 /// Parses one value, or a list of alternatives. `"*"` matches anything but null, `"T0*"` any text
 /// that begins with `T0`, and `">0"` any positive number.
-fn wanted(value: &DeValue<'_>) -> Option<Vec<Wanted>> {
+fn wanted(value: &DeValue<'_>) -> Option<Vec<ExpectedValue>> {
     match value {
-        DeValue::String(text) if text == "*" => Some(vec![Wanted::Any]),
-        DeValue::String(text) if text == ">0" => Some(vec![Wanted::Positive]),
+        DeValue::String(text) if text == "*" => Some(vec![ExpectedValue::Any]),
+        DeValue::String(text) if text == ">0" => Some(vec![ExpectedValue::Positive]),
         DeValue::String(text) => Some(vec![match text.strip_suffix('*') {
-            Some(prefix) => Wanted::Prefix(prefix.to_owned()),
-            None => Wanted::Value(Json::Text(text.to_string())),
+            Some(prefix) => ExpectedValue::Prefix(prefix.to_owned()),
+            None => ExpectedValue::Value(Json::Text(text.to_string())),
         }]),
-        DeValue::Integer(number) => Some(vec![Wanted::Value(Json::Number(
+        DeValue::Integer(number) => Some(vec![ExpectedValue::Value(Json::Number(
             number.as_str().to_owned(),
         ))]),
-        DeValue::Boolean(truth) => Some(vec![Wanted::Value(Json::Truth(*truth))]),
+        DeValue::Boolean(truth) => Some(vec![ExpectedValue::Value(Json::Truth(*truth))]),
         DeValue::Array(items) if !items.is_empty() => {
-            let read: Option<Vec<Vec<Wanted>>> =
+            let read: Option<Vec<Vec<ExpectedValue>>> =
                 items.iter().map(|item| wanted(item.get_ref())).collect();
             Some(read?.concat())
         }

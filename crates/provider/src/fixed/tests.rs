@@ -19,13 +19,13 @@ fn written(request: FixedRequest<'_>, user: &str) -> Option<String> {
 }
 
 fn status(query: StatusQuery, user: &str) -> Option<String> {
-    let question = Question {
+    let inputs = StatusInputs {
         reference: PlainId::new("pay_7.a-1").unwrap(),
         created_at: "2025-11-30T20:00:00Z".parse().unwrap(),
         now: "2025-11-30T21:00:00Z".parse().unwrap(),
         nonce: PlainId::new("n0nce").unwrap(),
     };
-    written(FixedRequest::Status(query, &question), user)
+    written(FixedRequest::Status(query, &inputs), user)
 }
 
 #[test]

@@ -25,18 +25,18 @@ const ASSUMED_LIFE: Seconds = Seconds(600);
 pub(super) struct Tokens {
     /// Held during a login, so that concurrent requests share one.
     turn: tokio::sync::Mutex<()>,
-    state: Mutex<State>,
+    state: Mutex<LoginState>,
 }
 
 #[derive(Default)]
-struct State {
+struct LoginState {
     current: Option<(SecretString, Instant)>,
     /// The previous token. It is kept for masking, because a request in progress may have used it.
     previous: Option<SecretString>,
 }
 
 impl Tokens {
-    fn state(&self) -> MutexGuard<'_, State> {
+    fn state(&self) -> MutexGuard<'_, LoginState> {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -119,8 +119,11 @@ impl GetOnly {
         };
         let mut messages = ["error_description", "message"].into_iter();
         let message = messages.find_map(|name| answer::sentence(json.member(name)?, self));
-        let said = message.map(|message| format!(". The provider says: {message}"));
-        NoReply::Login(format!("{status}: {meaning}{}", said.unwrap_or_default()))
+        let description = message.map(|message| format!(". The provider says: {message}"));
+        NoReply::Login(format!(
+            "{status}: {meaning}{}",
+            description.unwrap_or_default()
+        ))
     }
 }
 

@@ -10,7 +10,7 @@ use payments::text::hex;
 use payments::time::{Instant, Seconds, age};
 
 use super::{GetOnly, NoReply, Reply};
-use crate::fixed::{FixedRequest, PlainId, Question, StatusQuery, vnpay_signature};
+use crate::fixed::{FixedRequest, PlainId, StatusInputs, StatusQuery, vnpay_signature};
 use crate::json::Json;
 use crate::{answer, clock};
 
@@ -52,24 +52,24 @@ impl GetOnly {
         created_at: Instant,
     ) -> Result<Reply, NoReply> {
         let now = clock::now();
-        let question = Question {
+        let inputs = StatusInputs {
             reference: PlainId::new(reference).ok_or(NoReply::NotSent)?,
             created_at,
             now,
             nonce: nonce(now).ok_or(NoReply::NotSent)?,
         };
-        let request = FixedRequest::Status(query, &question);
+        let request = FixedRequest::Status(query, &inputs);
         let reply = self.send_fixed(request).await?;
         match query {
-            StatusQuery::VnPay => self.check_vnpay(question, reply),
+            StatusQuery::VnPay => self.check_vnpay(inputs, reply),
             StatusQuery::MoMo | StatusQuery::ZaloPay => Ok(reply),
         }
     }
 
-    fn check_vnpay(&self, question: Question, reply: Reply) -> Result<Reply, NoReply> {
+    fn check_vnpay(&self, inputs: StatusInputs, reply: Reply) -> Result<Reply, NoReply> {
         let json = answer::body(&reply).unwrap_or(Json::Null);
         let now = clock::now();
-        let key = (question.reference, question.created_at);
+        let key = (inputs.reference, inputs.created_at);
         let mut recent = self.recent.lock().unwrap_or_else(PoisonError::into_inner);
         recent.retain(|_, (at, _)| age(*at, now) <= REUSED_WITHIN);
         match json.member("vnp_ResponseCode") {
@@ -80,7 +80,7 @@ impl GetOnly {
                 if !both.is_some_and(|(expected, sent)| expected.eq_ignore_ascii_case(sent)) {
                     return Err(NoReply::BadSignature);
                 }
-                recent.insert(key, (question.now, reply.clone()));
+                recent.insert(key, (inputs.now, reply.clone()));
                 Ok(reply)
             }
             Some(VNPAY_REPEATED) => match recent.get(&key) {

@@ -9,15 +9,15 @@ fn every_mistake_is_found_with_its_line() {
     let reading = Reading::new(text);
     let mut top = reading.top();
     assert!(top.required("name").is_none());
-    assert!(top.length("time").is_none());
+    assert!(top.duration("time").is_none());
     assert!(top.required("other").is_none());
     let mut below = top.section("below").unwrap();
     assert!(below.texts("many").is_none());
     below.close();
     top.close();
-    let said: Vec<String> = reading.mistakes().iter().map(Mistake::to_string).collect();
+    let reported: Vec<String> = reading.mistakes().iter().map(Mistake::to_string).collect();
     assert_eq!(
-        said,
+        reported,
         [
             "line 1: `name` must be a string in quotes, not integer",
             "line 1: `other` is missing",
@@ -44,7 +44,7 @@ fn a_file_that_does_not_parse_still_reports_the_rest() {
 
 #[test]
 fn lengths_are_whole_seconds() {
-    assert_eq!(length("1h 30m"), Ok(Seconds(5_400)));
-    assert!(length("10ms").is_err());
-    assert!(length("5").is_err());
+    assert_eq!(parse_duration("1h 30m"), Ok(Seconds(5_400)));
+    assert!(parse_duration("10ms").is_err());
+    assert!(parse_duration("5").is_err());
 }

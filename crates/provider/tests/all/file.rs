@@ -26,7 +26,7 @@ cursor = "last_ref"
 parameter = "after"
 "#;
     let mistakes = read_adapter(text).unwrap_err();
-    let said = mistakes
+    let reported = mistakes
         .iter()
         .map(ToString::to_string)
         .collect::<Vec<_>>()
@@ -44,7 +44,7 @@ parameter = "after"
         "needs `items`",
         "needs `more`",
     ] {
-        assert!(said.contains(part), "{part} in\n{said}");
+        assert!(reported.contains(part), "{part} in\n{reported}");
     }
 }
 
@@ -92,7 +92,7 @@ items = "/data"
 match = "any"
 consistency = "strong"
 "#;
-    let said = read_adapter(text)
+    let reported = read_adapter(text)
         .unwrap_err()
         .iter()
         .map(ToString::to_string)
@@ -112,10 +112,10 @@ consistency = "strong"
         "line 40: \"any\" is for a list by time",
         "a list by time needs `fields.created`",
     ] {
-        assert!(said.contains(part), "{part} in\n{said}");
+        assert!(reported.contains(part), "{part} in\n{reported}");
     }
     assert!(
-        !said.contains("s3cr3t") && !said.contains("line 9:"),
-        "{said}"
+        !reported.contains("s3cr3t") && !reported.contains("line 9:"),
+        "{reported}"
     );
 }

@@ -97,7 +97,7 @@ fn a_zero_that_could_be_false_is_not_known() {
     assert_eq!(count("time=1772442011 code=409\n"), Err(nothing_parsed));
     assert_eq!(
         count(&line(7_200, 201)),
-        Err(NoCounts::Silent(Seconds(7_200)))
+        Err(NoCounts::Stale(Seconds(7_200)))
     );
     let format_changed = line(600, 201) + &"POST /payments -> 409\n".repeat(25);
     let stopped = NoCounts::StoppedParsing {

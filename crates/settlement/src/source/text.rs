@@ -76,7 +76,7 @@ fn delimiter(start: &[u8], format: &Format) -> u8 {
 
 /// The position within a field.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-enum State {
+enum FieldPosition {
     Start,
     Plain,
     Quoted,
@@ -133,11 +133,11 @@ impl<R: BufRead> Records<R> {
             decoding: Decoding::Certain,
         };
         let mut field = Vec::new();
-        let mut state = State::Start;
+        let mut state = FieldPosition::Start;
         let mut opened_at = self.line;
         for length in 0..=LONGEST_RECORD {
             let Some(byte) = self.next_byte()? else {
-                if state == State::Quoted {
+                if state == FieldPosition::Quoted {
                     return Err(open_quote(opened_at));
                 }
                 record.end = End::OfFile;
@@ -145,10 +145,10 @@ impl<R: BufRead> Records<R> {
                 return Ok((length > 0).then_some(record));
             };
             state = match (state, byte) {
-                (State::Quoted, b'"') => State::Closed,
-                (State::Quoted, _) | (State::Closed, b'"') => {
+                (FieldPosition::Quoted, b'"') => FieldPosition::Closed,
+                (FieldPosition::Quoted, _) | (FieldPosition::Closed, b'"') => {
                     field.push(byte);
-                    State::Quoted
+                    FieldPosition::Quoted
                 }
                 (_, b'\n') => {
                     record.push(&field);
@@ -157,22 +157,24 @@ impl<R: BufRead> Records<R> {
                 _ if byte == self.delimiter => {
                     record.push(&field);
                     field.clear();
-                    State::Start
+                    FieldPosition::Start
                 }
-                (State::Start, b'"') => {
+                (FieldPosition::Start, b'"') => {
                     opened_at = self.line;
-                    State::Quoted
+                    FieldPosition::Quoted
                 }
-                (State::Start | State::Closed, b' ') => state,
+                (FieldPosition::Start | FieldPosition::Closed, b' ') => state,
                 // The quote that seemed to close the field opens a field of a later line.
-                (State::Closed, _) if opened_at != self.line => return Err(open_quote(opened_at)),
-                (State::Start | State::Plain | State::Closed, _) => {
+                (FieldPosition::Closed, _) if opened_at != self.line => {
+                    return Err(open_quote(opened_at));
+                }
+                (FieldPosition::Start | FieldPosition::Plain | FieldPosition::Closed, _) => {
                     field.push(byte);
-                    State::Plain
+                    FieldPosition::Plain
                 }
             };
         }
-        Err(if state == State::Quoted {
+        Err(if state == FieldPosition::Quoted {
             open_quote(opened_at)
         } else {
             let why = format!(

@@ -33,11 +33,11 @@ pub fn loaded_with(
     Ok((lines, summary))
 }
 
-fn told(lines: &[Line]) -> Vec<String> {
+fn reported(lines: &[Line]) -> Vec<String> {
     let each = lines.iter().map(|line| {
         format!(
             "{} {} {}",
-            line.kind.word(),
+            line.kind.as_str(),
             line.reference.as_deref().unwrap_or("-"),
             line.money
         )
@@ -54,7 +54,7 @@ fn stripe_is_read_by_the_names_of_its_columns() {
         txn_4,2026-03-02 12:00:00,2026-03-03,eur,-1097.00,0,-1097.00,payout,po_1,po_1,,,\r\n";
     let (lines, summary) = loaded("stripe", text).expect("a report");
     assert_eq!(
-        told(&lines),
+        reported(&lines),
         [
             "charge ch_1 EUR 1,128.40",
             "charge ch_2 JPY 500",
@@ -68,7 +68,7 @@ fn stripe_is_read_by_the_names_of_its_columns() {
     );
     let turned = "gross;currency;reporting_category;created_utc;balance_transaction_id;source_id\n5,00;eur;charge;2026-03-01 10:00:00;txn_1;ch_1\n";
     assert_eq!(
-        told(&loaded("stripe", turned).expect("a report").0),
+        reported(&loaded("stripe", turned).expect("a report").0),
         ["charge ch_1 EUR 5.00"]
     );
 }
@@ -81,7 +81,7 @@ fn stripe_is_read_as_it_is_downloaded_whatever_the_zone_and_the_year() {
         txn_3,2026-12-17 00:00:00,2026-12-17 00:00:00,eur,-43.52,0.00,-43.52,payout,STRIPE PAYOUT\n";
     let (lines, _) = loaded("stripe", default).expect("a report");
     assert_eq!(
-        told(&lines),
+        reported(&lines),
         [
             "charge - EUR 20.00",
             "refund - EUR -20.00",
@@ -102,7 +102,7 @@ fn stripe_is_read_as_it_is_downloaded_whatever_the_zone_and_the_year() {
         txn_2,payment_failure_refund,py_2,\"-5,00\",\"0,00\",\"-5,00\",eur,2026-10-01 10:00,\r\n";
     let (lines, _) = loaded("stripe", older).expect("a report");
     assert_eq!(
-        told(&lines),
+        reported(&lines),
         ["charge ch_1 EUR 1,119.00", "refund py_2 EUR -5.00"]
     );
     assert_eq!(lines[1].part, Some(Part::Undone));
@@ -110,7 +110,7 @@ fn stripe_is_read_as_it_is_downloaded_whatever_the_zone_and_the_year() {
     let facing = "balance_transaction_id,created_utc,currency,gross,fee,net,reporting_category,payment_intent_id,charge_id,customer_facing_amount,customer_facing_currency,payment_metadata[orderNumber]\n\
         txn_1,2026-03-01 10:00:00,eur,23.10,1.00,22.10,charge,pi_1,ch_1,20.00,gbp,77\n";
     let (lines, _) = loaded("stripe", facing).expect("a report");
-    assert_eq!(told(&lines), ["charge ch_1 GBP 20.00"]);
+    assert_eq!(reported(&lines), ["charge ch_1 GBP 20.00"]);
     assert_eq!(
         (lines[0].aliases.as_slice(), lines[0].order.as_deref()),
         (["pi_1".to_owned()].as_slice(), Some("77"))
@@ -164,7 +164,7 @@ fn adyen_has_debit_and_credit_and_blank_lines_above() {
     );
     let (lines, _) = loaded("adyen", &text).expect("a report");
     assert_eq!(
-        told(&lines),
+        reported(&lines),
         [
             "charge 8815 EUR 128.40",
             "refund 8815 EUR -28.40",
@@ -200,7 +200,7 @@ fn a_batch_of_adyen_adds_up_to_nothing_with_its_payout() {
         payout("DE", "2.000", 7)
     );
     assert_eq!(
-        told(&loaded("adyen", &good).expect("a report").0)[0],
+        reported(&loaded("adyen", &good).expect("a report").0)[0],
         "charge 88 KWD 1.250"
     );
     let lacks = format!(
@@ -217,7 +217,7 @@ fn a_batch_of_adyen_adds_up_to_nothing_with_its_payout() {
 
 #[test]
 fn a_report_of_the_wrong_kind_is_named_with_the_one_that_is_needed() {
-    let said = |form: &str, text: &str| loaded(form, text).expect_err("refused").to_string();
+    let output = |form: &str, text: &str| loaded(form, text).expect_err("refused").to_string();
     let activity = "\u{feff}\"Date\",\"Time\",\"TimeZone\",\"Name\",\"Type\",\"Status\",\"Currency\",\"Gross\",\"Fee\",\"Net\",\"Transaction ID\"\r\n";
     let german = "\"Datum\",\"Uhrzeit\",\"Zeitzone\",\"Name\",\"Typ\",\"Status\",\"Währung\",\"Brutto\",\"Gebühr\",\"Netto\"\n";
     let detail = "RH,X\nCH,Transaction ID,Transaction Event Code,Transaction  Debit or Credit,Gross Transaction Amount,Gross Transaction Currency,Transactional Status\n";
@@ -273,7 +273,7 @@ fn a_report_of_the_wrong_kind_is_named_with_the_one_that_is_needed() {
             "--provider paypal",
         ),
     ] {
-        let why = said(form, text);
+        let why = output(form, text);
         assert!(why.contains(what) && why.contains(needed), "{form}: {why}");
     }
 }
@@ -285,7 +285,7 @@ fn money_sent_is_no_charge_and_a_refund_belongs_to_its_charge() {
         SB,3A,A1,1A,TXN,T1107,2026/03/01 11:00:00 +0000,DR,2840,EUR\nSB,4A,,1A,TXN,T1110,2026/03/01 11:00:00 +0000,DR,100,EUR\nFF,4\n";
     let (lines, _) = loaded("paypal", text).expect("a report");
     assert_eq!(
-        told(&lines),
+        reported(&lines),
         [
             "charge 1A EUR 128.40",
             "other 2A EUR -50.00",
@@ -310,7 +310,7 @@ fn paypal_has_records_of_several_types_and_counts_them() {
     };
     let (lines, _) = loaded("paypal", text(2)).expect("a report");
     assert_eq!(
-        told(&lines),
+        reported(&lines),
         ["charge 5TY EUR 128.40", "refund 6TY EUR -28.40"]
     );
     let why = loaded("paypal", text(3))
@@ -369,7 +369,7 @@ fn a_generic_report_states_totals_that_must_agree() {
         head.replace("amount", "amount_minor")
     );
     assert_eq!(
-        told(&loaded("generic", &minor).expect("a report").0),
+        reported(&loaded("generic", &minor).expect("a report").0),
         ["charge KW KWD 1.250"]
     );
 }
@@ -377,27 +377,28 @@ fn a_generic_report_states_totals_that_must_agree() {
 #[test]
 fn a_damaged_report_is_refused_with_its_line() {
     let head = "ref,type,amount,currency,at\n";
-    let said = |text: &str| loaded("generic", text).expect_err("refused").to_string();
-    assert!(said("").contains("no header row"));
-    assert!(said("ref,amount\n").contains("the column \"type\" is missing"));
+    let output = |text: &str| loaded("generic", text).expect_err("refused").to_string();
+    assert!(output("").contains("no header row"));
+    assert!(output("ref,amount\n").contains("the column \"type\" is missing"));
     assert!(
-        said(&format!("{head}a,charge,5.00,EUR,2026-03-01\nb,charge,4.0"))
+        output(&format!("{head}a,charge,5.00,EUR,2026-03-01\nb,charge,4.0"))
             .contains("line 3: the file ends in the middle")
     );
     assert!(
-        said(&format!("{head}a,charge,5.00,EUR,2026-03-01\nb,cha"))
+        output(&format!("{head}a,charge,5.00,EUR,2026-03-01\nb,cha"))
             .contains("line 3: the file ends in the middle")
     );
-    assert!(said(&format!("{head}a,charge\nb,charge,4.00,EUR,\n")).contains("line 2"));
+    assert!(output(&format!("{head}a,charge\nb,charge,4.00,EUR,\n")).contains("line 2"));
     assert!(
-        said(&format!("{head}a,charge,five,EUR,\n"))
+        output(&format!("{head}a,charge,five,EUR,\n"))
             .contains("line 2: \"five\" is not an amount of EUR")
     );
     assert!(
-        said(&format!("{head}a,charge,5.00,EUR,soon\n")).contains("line 2: \"soon\" is not a time")
+        output(&format!("{head}a,charge,5.00,EUR,soon\n"))
+            .contains("line 2: \"soon\" is not a time")
     );
     assert!(
-        said(&format!(
+        output(&format!(
             "{head}a,charge,\"5.00,EUR,{}\n",
             "x".repeat(80_000)
         ))

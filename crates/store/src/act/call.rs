@@ -20,7 +20,7 @@ use pgconnect::Session;
 const BATCH_PATIENCE: u32 = 4;
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(crate) enum Word {
+pub(crate) enum CallOutcome {
     Done,
     Refused,
     Conflict,
@@ -28,7 +28,7 @@ pub(crate) enum Word {
 
 #[derive(Debug)]
 pub(crate) struct Answered {
-    pub(crate) word: Word,
+    pub(crate) word: CallOutcome,
     pub(crate) why: Option<String>,
     pub(crate) log: Option<LogId>,
     pub(crate) read_back: Option<Value>,
@@ -182,7 +182,7 @@ async fn send(
     order: Value,
     pooling: Pooling,
 ) -> Result<Vec<PgRow>, Failed> {
-    let not_sent = |error| Failed::Nothing(said(&error, checked.file()));
+    let not_sent = |error| Failed::Nothing(reported(&error, checked.file()));
     let sent = |error| failure(&error, checked.file());
     match pooling {
         // Prepared first: a failure up to here is certain to have changed nothing. Then one message, one
@@ -223,21 +223,21 @@ fn failure(error: &sqlx::Error, function: &str) -> Failed {
         Some("55P03") => {
             Failed::Conflict("Another transaction holds a lock on the record.".to_owned())
         }
-        Some(_) if !is_lost(error) => Failed::Nothing(said(error, function)),
-        Some(_) | None => Failed::Lost(said(error, function)),
+        Some(_) if !is_lost(error) => Failed::Nothing(reported(error, function)),
+        Some(_) | None => Failed::Lost(reported(error, function)),
     }
 }
 
-fn said(error: &sqlx::Error, function: &str) -> String {
+fn reported(error: &sqlx::Error, function: &str) -> String {
     format!("{}.", meaning(error, function))
 }
 
 fn answered(file: &str, row: &PgRow) -> Result<Answered, StoreError> {
     let reader = Reader::new(file, row);
     let word = match reader.get::<String>("outcome")?.as_str() {
-        "done" => Word::Done,
-        "refused" => Word::Refused,
-        "conflict" => Word::Conflict,
+        "done" => CallOutcome::Done,
+        "refused" => CallOutcome::Refused,
+        "conflict" => CallOutcome::Conflict,
         other => return Err(reader.wrong("outcome", "done, refused or conflict", other)),
     };
     Ok(Answered {

@@ -8,7 +8,7 @@ use crate::reading::Given;
 use crate::{clock, locked};
 use guard::log::LogEntry;
 use guard::plan::Command;
-use mapping::question::Question;
+use mapping::named_query::NamedQuery;
 use monitor::store_error::StoreError;
 use payments::ids::PlanHash;
 use payments::time::Seconds;
@@ -42,7 +42,8 @@ impl PgStore {
         else {
             return Ok(());
         };
-        let (log, now): (Vec<LogEntry>, _) = self.ask(Question::Log, &[Given::Int(NEWEST)]).await?;
+        let (log, now): (Vec<LogEntry>, _) =
+            self.ask(NamedQuery::Log, &[Given::Int(NEWEST)]).await?;
         // A newer intent of the same plan is another attempt, which may still be running.
         let old = Seconds(self.options.act_within.as_secs() * 2).before(now);
         for row in log

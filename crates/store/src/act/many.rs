@@ -12,7 +12,7 @@ use payments::ids::LogId;
 use serde::Serialize;
 use serde_json::{Value, json};
 
-use super::call::{Answered, Failed, Word, call_many};
+use super::call::{Answered, CallOutcome, Failed, call_many};
 use super::{
     Follows, IntentState, close, function_of, intent_of, outcome_of_call, ready, sentence, stored,
 };
@@ -39,7 +39,7 @@ impl PgStore {
         }
         let calls = all
             .iter()
-            .map(|armed| (format!("do_{}", armed.change().word()), armed.order()));
+            .map(|armed| (format!("do_{}", armed.change().as_str()), armed.order()));
         self.carry_out(calls.collect()).await
     }
 
@@ -68,7 +68,8 @@ impl PgStore {
         line.close().await;
         let result = |answer| match answer {
             Ok(Answered {
-                word: Word::Done, ..
+                word: CallOutcome::Done,
+                ..
             }) => Ok(()),
             Ok(Answered { why, .. }) => Err(sentence(why)),
             Err(Failed::Nothing(why) | Failed::Conflict(why) | Failed::Lost(why)) => Err(why),

@@ -2,7 +2,7 @@
 //! there are any.
 
 use super::Asking;
-use mapping::question::Question;
+use mapping::named_query::NamedQuery;
 use payments::answer::Answer;
 use payments::environment::{Environment, EnvironmentKind};
 
@@ -11,7 +11,9 @@ const NAMED: usize = 3;
 
 /// Returns the extra privileges from the catalogue, or NOT KNOWN if the query fails.
 pub(super) async fn read(asking: &mut Asking<'_>) -> Answer<Vec<String>> {
-    let rights = asking.ask::<(String, String)>(Question::Rights, &[]).await;
+    let rights = asking
+        .ask::<(String, String)>(NamedQuery::Rights, &[])
+        .await;
     asking.answer(rights.map(|rights| {
         rights
             .iter()

@@ -15,7 +15,7 @@ use crate::connect::{Asking, Bound};
 use crate::options::StoreOptions;
 use crate::reading::{Given, Request, only};
 use crate::rows::Line;
-use mapping::question::Question;
+use mapping::named_query::NamedQuery;
 
 /// The checksum leaves out some details, such as the oldest open transaction, so the rows are
 /// counted at least this often.
@@ -63,8 +63,8 @@ impl CountQuery {
     /// Returns the request that is sent with the start of the transaction.
     pub fn first_request(&self, bound: &Bound) -> Option<Request> {
         match &self.checksum {
-            Some(parameters) => bound.request(Question::Checksum, parameters),
-            None => bound.request(Question::Pulse, &self.parameters),
+            Some(parameters) => bound.request(NamedQuery::Checksum, parameters),
+            None => bound.request(NamedQuery::Pulse, &self.parameters),
         }
     }
 
@@ -75,7 +75,7 @@ impl CountQuery {
     ) -> Result<Counts, StoreError> {
         let checksum = match &self.checksum {
             Some(parameters) => asking
-                .ask(Question::Checksum, parameters)
+                .ask(NamedQuery::Checksum, parameters)
                 .await
                 .and_then(only)
                 .ok(),
@@ -90,7 +90,7 @@ impl CountQuery {
             return Ok(last);
         }
         let before = asking.reading.spent;
-        let lines: Vec<Line> = asking.ask(Question::Pulse, &self.parameters).await?;
+        let lines: Vec<Line> = asking.ask(NamedQuery::Pulse, &self.parameters).await?;
         Ok(Counts {
             lines: lines.into(),
             checksum,

@@ -17,7 +17,7 @@ use crate::clock;
 use crate::connect::{Asking, Bound};
 use crate::options::StoreOptions;
 use crate::reading::{Given, Request};
-use mapping::question::Question;
+use mapping::named_query::NamedQuery;
 
 /// The interval between two reads while the counts stay the same. Costly lists wait up to three
 /// times as long.
@@ -108,16 +108,16 @@ impl ListQuery {
     }
 
     pub fn requests(&self, bound: &Bound) -> impl Iterator<Item = Request> {
-        let stuck = bound.request(Question::Stuck, &self.stuck);
+        let stuck = bound.request(NamedQuery::Stuck, &self.stuck);
         stuck
             .into_iter()
-            .chain(bound.request(Question::Unknown, &self.unknown))
+            .chain(bound.request(NamedQuery::Unknown, &self.unknown))
     }
 
     pub async fn read(self, asking: &mut Asking<'_>) -> Lists {
         let before = asking.reading.spent;
-        let stuck: Answer<Vec<Record>> = asking.panel(Question::Stuck, &self.stuck).await;
-        let unknown: Answer<Vec<Record>> = asking.panel(Question::Unknown, &self.unknown).await;
+        let stuck: Answer<Vec<Record>> = asking.panel(NamedQuery::Stuck, &self.stuck).await;
+        let unknown: Answer<Vec<Record>> = asking.panel(NamedQuery::Unknown, &self.unknown).await;
         let took = asking.reading.spent.saturating_sub(before);
         let longest = [&stuck, &unknown].map(|list| list.value().map_or(0, Vec::len));
         let longest = i64::try_from(longest[0].max(longest[1])).unwrap_or(i64::MAX);

@@ -8,12 +8,12 @@
 use chrono::DateTime;
 use std::sync::Mutex;
 
-use super::{Asking, Books};
+use super::{Asking, SharedState};
 use crate::connect::Bound;
 use crate::locked;
 use crate::reading::{Given, Request, only};
 use crate::rows::RatesLine;
-use mapping::question::Question;
+use mapping::named_query::NamedQuery;
 use monitor::store_error::StoreError;
 use payments::rates::Rates;
 use payments::time::{Instant, Seconds};
@@ -30,7 +30,7 @@ const HOUR: Seconds = Seconds(3_600);
 
 /// What is known of the last hour.
 #[derive(Default)]
-pub(crate) struct RatesBook {
+pub(crate) struct RatesCache {
     rates: Rates,
     tail: Option<Tail>,
     back_fill: BackFill,
@@ -54,7 +54,7 @@ enum BackFill {
     Done,
 }
 
-impl RatesBook {
+impl RatesCache {
     fn begin(&mut self, after: i64, since: Instant) {
         let from = next_minute(since);
         self.tail = Some(Tail { after, from });
@@ -97,47 +97,51 @@ impl RatesBook {
 }
 
 /// Returns the first request that [`tail`] will make.
-pub(crate) fn next_request(bound: &Bound, books: &Mutex<Books>, back: Seconds) -> Option<Request> {
-    match locked(books).rates.tail {
+pub(crate) fn next_request(
+    bound: &Bound,
+    shared_state: &Mutex<SharedState>,
+    back: Seconds,
+) -> Option<Request> {
+    match locked(shared_state).rates.tail {
         Some(tail) => bound.request(
-            Question::Rates,
+            NamedQuery::Rates,
             &[Given::Int(tail.after), Given::Int(SLICE)],
         ),
-        None => bound.request(Question::RatesStart, &[Given::int(back.0 / 60)]),
+        None => bound.request(NamedQuery::RatesStart, &[Given::int(back.0 / 60)]),
     }
 }
 
 /// Reads what came since the last poll. The first poll begins `back` before now.
 pub(crate) async fn tail(
     asking: &mut Asking<'_>,
-    books: &Mutex<Books>,
+    shared_state: &Mutex<SharedState>,
     back: Seconds,
 ) -> Result<Rates, StoreError> {
     let now = asking.reading.now;
-    if locked(books).rates.tail.is_none() {
+    if locked(shared_state).rates.tail.is_none() {
         let after = start(asking, back).await?;
-        locked(books).rates.begin(after, back.before(now));
+        locked(shared_state).rates.begin(after, back.before(now));
     }
     for _ in 0..SLICES {
-        let after = locked(books).rates.tail.map_or(0, |tail| tail.after);
+        let after = locked(shared_state).rates.tail.map_or(0, |tail| tail.after);
         let given = [Given::Int(after), Given::Int(SLICE)];
-        let lines: Vec<RatesLine> = asking.ask(Question::Rates, &given).await?;
-        locked(books).rates.add(&lines, now);
+        let lines: Vec<RatesLine> = asking.ask(NamedQuery::Rates, &given).await?;
+        locked(shared_state).rates.add(&lines, now);
         let read: u64 = lines.iter().map(|line| line.counts.requests).sum();
         let is_at_end = i64::try_from(read).unwrap_or(i64::MAX) < SLICE;
         let newest = lines.last().map(|line| line.minute);
-        locked(books).rates.rates.read_until = newest.filter(|_| !is_at_end);
+        locked(shared_state).rates.rates.read_until = newest.filter(|_| !is_at_end);
         if is_at_end {
             break;
         }
     }
-    Ok(locked(books).rates.rates.clone())
+    Ok(locked(shared_state).rates.rates.clone())
 }
 
 async fn start(asking: &mut Asking<'_>, back: Seconds) -> Result<i64, StoreError> {
     only(
         asking
-            .ask(Question::RatesStart, &[Given::int(back.0 / 60)])
+            .ask(NamedQuery::RatesStart, &[Given::int(back.0 / 60)])
             .await?,
     )
 }
@@ -145,32 +149,32 @@ async fn start(asking: &mut Asking<'_>, back: Seconds) -> Result<i64, StoreError
 /// Reads one slice of the hour before the tail.
 pub(crate) async fn back_fill(
     asking: &mut Asking<'_>,
-    books: &Mutex<Books>,
+    shared_state: &Mutex<SharedState>,
 ) -> Result<(), StoreError> {
     let now = asking.reading.now;
-    let known = locked(books).rates.back_fill;
+    let known = locked(shared_state).rates.back_fill;
     let after = match known {
         BackFill::At { after, .. } => after,
         BackFill::NotBegun | BackFill::Done => {
             let (after, from) = (start(asking, HOUR).await?, next_minute(HOUR.before(now)));
-            locked(books).rates.back_fill = BackFill::At { after, from };
+            locked(shared_state).rates.back_fill = BackFill::At { after, from };
             after
         }
     };
     let given = [Given::Int(after), Given::Int(SLICE)];
-    let lines: Vec<RatesLine> = asking.ask(Question::Rates, &given).await?;
-    locked(books).rates.fill(&lines, now);
+    let lines: Vec<RatesLine> = asking.ask(NamedQuery::Rates, &given).await?;
+    locked(shared_state).rates.fill(&lines, now);
     Ok(())
 }
 
 /// Whether the hour before the tail is still to be read.
-pub(crate) fn wants_back_fill(books: &Books) -> bool {
-    books.rates.tail.is_some() && !matches!(books.rates.back_fill, BackFill::Done)
+pub(crate) fn wants_back_fill(shared_state: &SharedState) -> bool {
+    shared_state.rates.tail.is_some() && !matches!(shared_state.rates.back_fill, BackFill::Done)
 }
 
 /// Gives the back-fill up: the profile cannot answer. The minutes before the tail stay not known.
-pub(crate) fn give_up_back_fill(books: &mut Books) {
-    books.rates.back_fill = BackFill::Done;
+pub(crate) fn give_up_back_fill(shared_state: &mut SharedState) {
+    shared_state.rates.back_fill = BackFill::Done;
 }
 
 /// The start of the first full minute after `instant`.
@@ -200,8 +204,9 @@ mod tests {
         }
     }
 
-    fn totals(book: &RatesBook) -> Vec<u64> {
-        book.rates
+    fn totals(cache: &RatesCache) -> Vec<u64> {
+        cache
+            .rates
             .iter()
             .map(|(_, counts)| counts.requests)
             .collect()
@@ -210,41 +215,41 @@ mod tests {
     #[test]
     fn tail_and_back_fill_share_the_hour_without_counting_twice() {
         let now = at(60);
-        let mut book = RatesBook::default();
-        book.begin(1_000, TAIL.before(now));
-        assert_eq!(book.rates.known_since, Some(at(59)));
+        let mut cache = RatesCache::default();
+        cache.begin(1_000, TAIL.before(now));
+        assert_eq!(cache.rates.known_since, Some(at(59)));
         // The tail starts in the middle of minute 58, which is not its own.
-        book.add(&[line(58, 7, 1_007), line(59, 5, 1_012)], now);
-        book.add(&[line(59, 1, 1_020), line(60, 2, 1_020)], now);
-        assert_eq!(totals(&book), [6, 2]);
-        book.back_fill = BackFill::At {
+        cache.add(&[line(58, 7, 1_007), line(59, 5, 1_012)], now);
+        cache.add(&[line(59, 1, 1_020), line(60, 2, 1_020)], now);
+        assert_eq!(totals(&cache), [6, 2]);
+        cache.back_fill = BackFill::At {
             after: 10,
             from: at(1),
         };
-        book.fill(&[line(57, 3, 500)], now);
-        book.fill(&[line(58, 9, 1_012), line(59, 5, 1_012)], now);
-        assert_eq!(totals(&book), [3, 9, 6, 2]);
-        assert_eq!(book.rates.known_since, Some(at(1)));
-        assert!(matches!(book.back_fill, BackFill::Done));
+        cache.fill(&[line(57, 3, 500)], now);
+        cache.fill(&[line(58, 9, 1_012), line(59, 5, 1_012)], now);
+        assert_eq!(totals(&cache), [3, 9, 6, 2]);
+        assert_eq!(cache.rates.known_since, Some(at(1)));
+        assert!(matches!(cache.back_fill, BackFill::Done));
     }
 
     #[test]
     fn a_back_fill_that_finds_nothing_is_done() {
-        let mut book = RatesBook::default();
-        book.begin(0, TAIL.before(at(60)));
-        book.back_fill = BackFill::At {
+        let mut cache = RatesCache::default();
+        cache.begin(0, TAIL.before(at(60)));
+        cache.back_fill = BackFill::At {
             after: 0,
             from: at(1),
         };
-        book.fill(&[], at(60));
-        assert_eq!(book.rates.known_since, Some(at(1)));
+        cache.fill(&[], at(60));
+        assert_eq!(cache.rates.known_since, Some(at(1)));
     }
 
     #[test]
     fn the_watermark_never_goes_back() {
-        let mut book = RatesBook::default();
-        book.begin(1_000, TAIL.before(at(60)));
-        book.add(&[line(60, 1, 900)], at(60));
-        assert_eq!(book.tail.map(|tail| tail.after), Some(1_000));
+        let mut cache = RatesCache::default();
+        cache.begin(1_000, TAIL.before(at(60)));
+        cache.add(&[line(60, 1, 900)], at(60));
+        assert_eq!(cache.tail.map(|tail| tail.after), Some(1_000));
     }
 }

@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 use std::sync::Mutex;
 use std::time::Duration;
 
-use super::{Asking, Books};
+use super::{Asking, SharedState};
 use crate::locked;
 use crate::options::StoreOptions;
 use crate::reading::{Given, Reading, Request, Then};
@@ -50,7 +50,7 @@ const PROOF: &str = include_str!("rules/proof.sql");
 
 /// What is known about every rule, by id.
 #[derive(Default)]
-pub(crate) struct RuleBook {
+pub(crate) struct RuleCache {
     entries: BTreeMap<String, Entry>,
     /// The first window of this connection, and the time that slices go by: both by the database's clock.
     began: Option<Instant>,
@@ -62,7 +62,7 @@ pub(crate) struct RuleBook {
     owed_rest: Duration,
 }
 
-impl RuleBook {
+impl RuleCache {
     /// What is known about every rule, those included that this schema cannot be judged by.
     pub(crate) fn reports(
         &self,
@@ -259,20 +259,24 @@ async fn proven(file: &RuleFile, reading: &mut Reading) -> Option<String> {
 }
 
 /// Checks the rules that are due against the newest rows. It is the last part of a poll.
-pub(crate) async fn windows(policy: &RulePolicy, asking: &mut Asking<'_>, books: &Mutex<Books>) {
+pub(crate) async fn windows(
+    policy: &RulePolicy,
+    asking: &mut Asking<'_>,
+    shared_state: &Mutex<SharedState>,
+) {
     let now = asking.reading.now;
     let until = Seconds(policy.grace_s.unwrap_or(0)).before(now);
     let due: Vec<(&RuleFile, Stretch)> = {
-        let Books {
-            rules: book,
+        let SharedState {
+            rules: cache,
             attention,
             ..
-        } = &mut *locked(books);
-        book.tick(*attention, now);
+        } = &mut *locked(shared_state);
+        cache.tick(*attention, now);
         let rules = asking.bound.profile.rules.iter();
         rules
-            .filter(|file| unanswerable(file, policy).is_none() && book.due(file, *attention, now))
-            .map(|file| (file, book.window(&file.rule.id, until)))
+            .filter(|file| unanswerable(file, policy).is_none() && cache.due(file, *attention, now))
+            .map(|file| (file, cache.window(&file.rule.id, until)))
             .collect()
     };
     let proofs: Vec<Request> = due
@@ -301,8 +305,8 @@ pub(crate) async fn windows(policy: &RulePolicy, asking: &mut Asking<'_>, books:
             None => ask(file, stretch, policy, asking.reading).await,
         };
         let took = proof_took + asking.reading.spent.saturating_sub(before);
-        let mut books = locked(books);
-        let entry = books.rules.entry(file);
+        let mut shared_state = locked(shared_state);
+        let entry = shared_state.rules.entry(file);
         let rest = found
             .as_ref()
             .map_or(0, |_| took.saturating_mul(10_000).as_secs());
@@ -334,7 +338,7 @@ mod tests {
 
     #[test]
     fn a_missing_policy_value_is_not_known_and_named() {
-        let reports = RuleBook::default().reports(&reference(), &[], &RulePolicy::default());
+        let reports = RuleCache::default().reports(&reference(), &[], &RulePolicy::default());
         let i5 = reports
             .iter()
             .find(|report| report.rule.id == "I5")
@@ -354,29 +358,29 @@ mod tests {
             .iter()
             .find(|file| file.rule.cadence > EAGER_CADENCE)
             .unwrap();
-        let mut book = RuleBook {
+        let mut cache = RuleCache {
             began: Some(at(0)),
-            ..RuleBook::default()
+            ..RuleCache::default()
         };
-        book.entry(slow).tried = Some((at(5), Seconds(0)));
-        assert!(!book.due(slow, Close, at(14)) && book.due(slow, Close, at(15)));
+        cache.entry(slow).tried = Some((at(5), Seconds(0)));
+        assert!(!cache.due(slow, Close, at(14)) && cache.due(slow, Close, at(15)));
         assert!(
-            !book.due(slow, Distant, at(44)),
+            !cache.due(slow, Distant, at(44)),
             "but not of a database that nobody looks at"
         );
-        book.entry(slow).tried = Some((at(95), Seconds(0)));
+        cache.entry(slow).tried = Some((at(95), Seconds(0)));
         assert!(
-            !book.due(slow, Close, at(110))
-                && book.due(slow, Close, slow.rule.cadence.after(at(95)))
+            !cache.due(slow, Close, at(110))
+                && cache.due(slow, Close, slow.rule.cadence.after(at(95)))
         );
         // After a loss it may be another database, and somebody looks because of it.
-        book.begin_again();
-        assert!(book.due(slow, Close, at(110)));
+        cache.begin_again();
+        assert!(cache.due(slow, Close, at(110)));
     }
 
     #[test]
     fn the_past_of_a_distant_database_comes_due_in_steps() {
-        let mut book = RuleBook::default();
+        let mut cache = RuleCache::default();
         let ticks = [
             (Distant, 0),
             (Distant, 39),
@@ -385,29 +389,30 @@ mod tests {
             (Close, 52),
         ]
         .map(|(attention, now)| {
-            book.tick(attention, at(now));
-            book.now
+            cache.tick(attention, at(now));
+            cache.now
         });
         assert_eq!(ticks, [0, 0, 40, 40, 52].map(at));
-        book.begin_again();
-        book.tick(Distant, at(-900));
-        assert_eq!(book.now, at(-900), "after a jump of the clock");
+        cache.begin_again();
+        cache.tick(Distant, at(-900));
+        assert_eq!(cache.now, at(-900), "after a jump of the clock");
     }
 
     #[test]
     fn an_idle_console_rations_repeated_checks_but_not_the_first_pass() {
         let rules: Vec<_> = reference().into_iter().take(1).collect();
         let options = StoreOptions::new(PgConnectOptions::new_without_pgpass());
-        let mut book = RuleBook::default();
-        let first = book.window(&rules[0].rule.id, at(0));
-        book.entry(&rules[0]).window(first, Ok(Vec::new()), at(0));
+        let mut cache = RuleCache::default();
+        let first = cache.window(&rules[0].rule.id, at(0));
+        cache.entry(&rules[0]).window(first, Ok(Vec::new()), at(0));
         let mut slices_at = |attention, second| {
             let took = Duration::from_millis(20);
             let mut slices = 0;
-            book.tick(attention, at(second));
-            while let Some((file, slice)) = book.next_slice(&rules, &options) {
-                book.count_slice(file, took);
-                book.entry(file)
+            cache.tick(attention, at(second));
+            while let Some((file, slice)) = cache.next_slice(&rules, &options) {
+                cache.count_slice(file, took);
+                cache
+                    .entry(file)
                     .sliced(slice, Ok(Vec::new()), at(second), took);
                 slices += 1;
             }
@@ -424,24 +429,26 @@ mod tests {
     fn rules_take_turns_until_each_has_passed_everything() {
         let rules: Vec<_> = reference().into_iter().take(2).collect();
         let options = StoreOptions::new(PgConnectOptions::new_without_pgpass());
-        let mut book = RuleBook {
+        let mut cache = RuleCache {
             now: at(0),
-            ..RuleBook::default()
+            ..RuleCache::default()
         };
         assert!(
-            book.next_slice(&rules, &options).is_none(),
+            cache.next_slice(&rules, &options).is_none(),
             "windows come first"
         );
         for file in &rules {
-            let stretch = book.window(&file.rule.id, at(0));
-            book.entries
+            let stretch = cache.window(&file.rule.id, at(0));
+            cache
+                .entries
                 .entry(file.rule.id.clone())
                 .or_default()
                 .window(stretch, Ok(Vec::new()), at(0));
         }
         let mut asked = Vec::new();
-        while let Some((file, slice)) = book.next_slice(&rules, &options) {
-            book.entry(file)
+        while let Some((file, slice)) = cache.next_slice(&rules, &options) {
+            cache
+                .entry(file)
                 .sliced(slice, Ok(Vec::new()), at(0), Duration::from_millis(1));
             asked.push(&file.rule.id);
         }
@@ -453,9 +460,9 @@ mod tests {
                     .all(|(one, next)| one != next),
             "{asked:?}"
         );
-        book.now = at(599);
-        assert!(book.next_slice(&rules, &options).is_none());
-        book.now = at(600);
-        assert!(book.next_slice(&rules, &options).is_some());
+        cache.now = at(599);
+        assert!(cache.next_slice(&rules, &options).is_none());
+        cache.now = at(600);
+        assert!(cache.next_slice(&rules, &options).is_some());
     }
 }

@@ -11,7 +11,7 @@ use crate::clock;
 use crate::connect::Asking;
 use crate::options::StoreOptions;
 use crate::reading::Given;
-use mapping::question::Question;
+use mapping::named_query::NamedQuery;
 
 /// A list of more than one page is reused for this long, unless its first page or a report changes.
 const CACHE_LIFETIME: Duration = Duration::from_mins(1);
@@ -33,12 +33,12 @@ pub(super) async fn read(
         .take()
         .filter(|last| clock() < last.read_at + CACHE_LIFETIME);
     let page = [Given::Int(options.page)];
-    let reports = asking.ask(Question::Reports, &page).await?;
+    let reports = asking.ask(NamedQuery::Reports, &page).await?;
     if reports.is_empty() {
         return Ok(Reconciliation::default());
     }
     let before = asking.reading.spent;
-    let breaks = asking.ask(Question::Breaks, &page).await?;
+    let breaks = asking.ask(NamedQuery::Breaks, &page).await?;
     let took = asking.reading.spent.saturating_sub(before);
     let mut value = Reconciliation {
         is_truncated: reaches(&breaks, options.page),
@@ -58,7 +58,7 @@ pub(super) async fn read(
     let limit = grown(options.page, took, allowed).min(options.longest_page);
     // If the longer read fails, the first page is still a true lower bound.
     if limit > options.page
-        && let Ok(breaks) = asking.ask(Question::Breaks, &[Given::Int(limit)]).await
+        && let Ok(breaks) = asking.ask(NamedQuery::Breaks, &[Given::Int(limit)]).await
     {
         value.is_truncated = reaches(&breaks, limit);
         value.breaks = breaks;

@@ -52,7 +52,7 @@ impl PartialEq for Given {
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub(super) enum Wanted {
+pub(super) enum RequestKind {
     /// The statement is run, and stays prepared.
     Rows,
     /// The statement is only planned.
@@ -63,14 +63,14 @@ pub(super) enum Wanted {
 
 #[derive(Debug, Clone, PartialEq)]
 pub(crate) struct Request {
-    pub(super) wanted: Wanted,
+    pub(super) wanted: RequestKind,
     /// One value for each parameter of the statement.
     pub(super) given: Vec<Given>,
     pub(super) checked: Checked,
 }
 
 impl Request {
-    fn new(wanted: Wanted, checked: &Checked, given: &[Given]) -> Self {
+    fn new(wanted: RequestKind, checked: &Checked, given: &[Given]) -> Self {
         let values = given.iter().cloned().chain(std::iter::repeat(Given::Null));
         Self {
             wanted,
@@ -80,7 +80,7 @@ impl Request {
     }
 
     pub(crate) fn rows(checked: &Checked, given: &[Given]) -> Self {
-        Self::new(Wanted::Rows, checked, given)
+        Self::new(RequestKind::Rows, checked, given)
     }
 
     /// Requests the rows of a literal statement about the server itself.
@@ -90,11 +90,11 @@ impl Request {
     }
 
     pub(crate) fn plan(checked: &Checked, given: &[Given]) -> Self {
-        Self::new(Wanted::Plan, checked, given)
+        Self::new(RequestKind::Plan, checked, given)
     }
 
     pub(crate) fn validity(checked: &Checked) -> Self {
-        Self::new(Wanted::Validity, checked, &[])
+        Self::new(RequestKind::Validity, checked, &[])
     }
 }
 

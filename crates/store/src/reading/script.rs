@@ -6,7 +6,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::request::{Given, Request, Wanted};
+use super::request::{Given, Request, RequestKind};
 use crate::batch::Batch;
 use mapping::statement::batchable;
 
@@ -146,14 +146,14 @@ impl<'p> Script<'p> {
         let known = lasting.find(|(known, _)| *known == signature);
         let known = known.map(|(_, name)| name.clone());
         let has_room = self.prepared.kept.len() + self.added.len() < MOST_KEPT;
-        let lasts = known.is_some() || (has_room && request.wanted == Wanted::Rows);
+        let lasts = known.is_some() || (has_room && request.wanted == RequestKind::Rows);
         let name =
             known.unwrap_or_else(|| self.prepare(signature.clone(), lasts.then_some(signature)));
         let arguments = list(request.given.iter().map(Given::literal));
         match request.wanted {
-            Wanted::Rows => self.push(&format!("EXECUTE {name}{arguments}"), part),
-            Wanted::Plan => self.push(&format!("EXPLAIN EXECUTE {name}{arguments}"), part),
-            Wanted::Validity => self.push("SELECT 1", part),
+            RequestKind::Rows => self.push(&format!("EXECUTE {name}{arguments}"), part),
+            RequestKind::Plan => self.push(&format!("EXPLAIN EXECUTE {name}{arguments}"), part),
+            RequestKind::Validity => self.push("SELECT 1", part),
         }
         if !lasts {
             self.deallocate(name);

@@ -128,7 +128,7 @@ checked! {
     ResumeState: String, "a state of a retry request" = |word: &String| word.parse().ok();
     RowState: String, "a payment state" = |word: &String| word.parse().ok();
     Tie: String, "a kind of link between a row and a charge" = |word: &String| word.parse().ok();
-    BreakKind: String, "a kind of break" = |word: &String| Self::ALL.into_iter().find(|kind| kind.word() == word);
+    BreakKind: String, "a kind of break" = |word: &String| Self::ALL.into_iter().find(|kind| kind.as_str() == word);
 }
 
 impl Column for Instant {

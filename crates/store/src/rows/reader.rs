@@ -128,9 +128,8 @@ impl<'r> Reader<'r> {
         };
         if self.is_whole(amount) {
             let amount = self.numeric(amount)?;
-            return Ok(
-                amount.and_then(|(unscaled, scale)| Money::from_whole(unscaled, scale, currency))
-            );
+            return Ok(amount
+                .and_then(|(unscaled, scale)| Money::from_major_units(unscaled, scale, currency)));
         }
         Ok(self
             .get::<Option<i64>>(amount)?

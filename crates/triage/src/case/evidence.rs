@@ -98,7 +98,7 @@ impl From<&Observed> for Charge {
             currency: Some(seen.money.currency.clone()),
             created_at: seen.created_at,
             asked_at: None,
-            doubt: None,
+            warning: None,
             declined_because: seen.details.declined_because.clone(),
             hold_expires_at: seen.details.hold_expires_at,
             refunds: seen

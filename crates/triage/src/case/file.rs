@@ -16,7 +16,7 @@ pub const LONGEST_TEXT: usize = 16 * 1024;
 /// The maximum number of items in a list within a row, such as the aliases of a charge.
 pub(super) const MOST_ITEMS: usize = 20;
 /// The maximum number of unknown names that are reported individually.
-const TOLD: usize = 20;
+const MOST_REPORTED: usize = 20;
 const EVIDENCE: [&str; 7] = [
     "request",
     "record",
@@ -40,7 +40,7 @@ pub enum NoCase {
     #[error(
         "the bundle is empty: it has no evidence table ([[request]], [[payment]], \
          [[charge]], …){0}",
-        .passed_over.first().map(|said| format!(". {said}")).unwrap_or_default()
+        .passed_over.first().map(|reported| format!(". {reported}")).unwrap_or_default()
     )]
     Empty {
         /// The names that were ignored. One may be a misspelt table.
@@ -77,7 +77,7 @@ pub fn from_value(mut document: Value) -> Result<FromFile, NoCase> {
     let mut track = Track::new();
     let read =
         serde_ignored::deserialize(Deserializer::new(document, &mut track), |path: Path<'_>| {
-            if passed_over.len() < TOLD {
+            if passed_over.len() < MOST_REPORTED {
                 let path = path.to_string();
                 let mut names: Vec<&str> = path.split('.').filter(|name| *name != "?").collect();
                 let name = short(names.pop().unwrap_or_default());

@@ -45,7 +45,7 @@ impl Case {
         for text in [&mut self.about, &mut self.asked].into_iter().flatten() {
             *text = masks.hide(&without(text, &customers)).into_owned();
         }
-        let said = self
+        let message = self
             .transitions
             .iter_mut()
             .flatten()
@@ -55,7 +55,7 @@ impl Case {
             .iter_mut()
             .flatten()
             .filter_map(|request| request.path.as_mut());
-        for text in said.chain(paths) {
+        for text in message.chain(paths) {
             *text = masks.hide(&without(text, &customers)).into_owned();
         }
         self.hide_ids(&mut masks);
@@ -69,7 +69,7 @@ impl Case {
             .iter()
             .flatten()
             .filter_map(|row| row.customer.as_deref());
-        let said = self
+        let message = self
             .transitions
             .iter()
             .flatten()
@@ -92,12 +92,12 @@ impl Case {
         let head = [self.about.as_deref(), self.asked.as_deref()]
             .into_iter()
             .flatten();
-        customers.chain(said).chain(paths).chain(ids).chain(head)
+        customers.chain(message).chain(paths).chain(ids).chain(head)
     }
 
     fn hide_ids(&mut self, masks: &mut Masks) {
-        for said in &mut self.cut {
-            *said = masks.hide(said).into_owned();
+        for message in &mut self.cut {
+            *message = masks.hide(message).into_owned();
         }
         for id in self.found.iter_mut().chain(&mut self.not_asked) {
             *id = RecordId::new(
@@ -133,10 +133,10 @@ impl Case {
             .chain(&mut self.unattributed)
         {
             hide_ids!(masks: ProviderRef row.provider_ref, ProviderKey row.provider_key, OrderId row.order);
-            row.doubt = row
-                .doubt
+            row.warning = row
+                .warning
                 .take()
-                .map(|doubt| masks.hide(&doubt).into_owned());
+                .map(|warning| masks.hide(&warning).into_owned());
             if let Some(reference) = &mut row.reference {
                 *reference = masks.hide_in_id(reference).into_owned();
             }

@@ -93,7 +93,7 @@ impl<'a> Unpaid<'a> {
             step.attempt = open.map(|_| AttemptState::Payable);
             let is_abandoned = |open: &&Observed| self.latest.started_at > self.abandoned_at(open);
             if step.next == Some(Next::Wait) && open.is_some_and(is_abandoned) {
-                replace(step, Some(Next::HandOver), None, None);
+                replace(step, Some(Next::Escalate), None, None);
             }
         } else if let Some(open) = open {
             self.apply_to_open(open, step);
@@ -111,7 +111,7 @@ impl<'a> Unpaid<'a> {
         let abandoned_at = self.abandoned_at(open);
         step.attempt = Some(AttemptState::Payable);
         if self.latest.started_at > abandoned_at || self.is_failed() {
-            replace(step, Some(Next::HandOver), None, None);
+            replace(step, Some(Next::Escalate), None, None);
         } else {
             let why = "The customer may still be in the checkout.";
             replace(step, Some(Next::Wait), Some(why), Some(abandoned_at));
@@ -141,7 +141,7 @@ impl<'a> Unpaid<'a> {
         } else if step.not_charged != Some(true) {
             let why = "The provider found no charge, but there is no paid payment with which to test \
              the API key and account. Look for the charge in the provider's dashboard.";
-            replace(step, Some(Next::HandOver), Some(why), None);
+            replace(step, Some(Next::Escalate), Some(why), None);
         }
     }
 

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::KeyFile;
 use crate::case::{Case, Charge};
-use crate::verdict::spells_a_key;
+use crate::verdict::contains_case_key;
 use payments::evidence::{ChargeOwner, Evidence, Observed};
 use payments::ids::{OrderId, ProviderRef};
 use payments::spelling::{Spelling, same_order};
@@ -38,7 +38,7 @@ pub(super) fn set_aside(case: &mut Case, keys: &[KeyFile<'_>]) {
         .collect();
     for charge in &mut unattributed {
         let differs = |hit: &Observed| own.iter().all(|own| !own.may_be_same_payer_as(hit));
-        charge.doubt = None;
+        charge.warning = None;
         charge.other_payer = !own.is_empty() && sightings(keys, charge).any(differs);
     }
     case.charges = Some(tied);
@@ -71,7 +71,7 @@ fn attribute(case: &Case, keys: &[KeyFile<'_>], charge: &Charge) -> Attribution 
         |owner: &ChargeOwner| !matches!(owner, ChargeOwner::Unnamed | ChargeOwner::Another { .. });
     let has_our_key = || {
         let sent = charge.provider_key.as_ref();
-        sent.is_some_and(|sent| spells_a_key(case, sent.as_str()))
+        sent.is_some_and(|sent| contains_case_key(case, sent.as_str()))
     };
     if owners.iter().any(is_ours) || has_our_key() {
         return Attribution::Tied;

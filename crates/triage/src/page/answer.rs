@@ -14,8 +14,8 @@ use payments::text::page::Page;
 /// Returns the whole page, in the language the customer is answered in. `link` is the command that leads back to it.
 pub fn answer(case: &Case, triage: &Triage, language: &Language, link: &str) -> Page {
     let (verdict, sure) = (
-        triage.verdict.word().to_uppercase(),
-        triage.confidence.word().to_uppercase(),
+        triage.verdict.as_str().to_uppercase(),
+        triage.confidence.as_str().to_uppercase(),
     );
     let mut page = Page::new(format!("ANSWER  {verdict}. Confidence {sure}."));
     let facts = [
@@ -26,8 +26,8 @@ pub fn answer(case: &Case, triage: &Triage, language: &Language, link: &str) -> 
             case.now
                 .map(|now| now.format("%Y-%m-%d %H:%M:%SZ").to_string()),
         ),
-        ("Cause", triage.cause.map(|cause| cause.word().to_owned())),
-        ("Note", triage.note.map(|note| note.word().to_owned())),
+        ("Cause", triage.cause.map(|cause| cause.as_str().to_owned())),
+        ("Note", triage.note.map(|note| note.as_str().to_owned())),
         ("Not refunded", Some(standing(case, triage).join(", "))),
         (
             "Overcharged",
@@ -54,12 +54,12 @@ pub fn answer(case: &Case, triage: &Triage, language: &Language, link: &str) -> 
     page.section("Tell the customer");
     page.quote(customer(case, triage, language));
     page.section("Next");
-    page.fact("Action", triage.next.word());
+    page.fact("Action", triage.next.as_str());
     for step in application_steps(case, triage) {
         page.fact("Your step", step);
     }
     triage
-        .give_back()
+        .to_refund()
         .for_each(|charge| page.fact("Refund", charge.sentence()));
     page.fact("Check again", link);
     page
@@ -81,8 +81,8 @@ fn one_order(one: &OrderAnswer) -> String {
     };
     format!(
         "{order}: {}{stands}. {}.",
-        one.verdict.word(),
-        one.next.word()
+        one.verdict.as_str(),
+        one.next.as_str()
     )
 }
 
@@ -108,14 +108,14 @@ fn timeline(case: &Case, page: &mut Page) {
         rows.push(vec![
             stamp(&lanes, entry),
             after,
-            entry.lane.word().to_owned(),
+            entry.lane.as_str().to_owned(),
             entry.what.clone(),
             about,
         ]);
     }
     let gaps = lanes.gaps.iter();
     rows.extend(gaps.map(|(lane, gap)| {
-        ["–", "", lane.word(), gap.word(), ""]
+        ["–", "", lane.as_str(), gap.as_str(), ""]
             .map(str::to_owned)
             .to_vec()
     }));

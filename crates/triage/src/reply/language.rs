@@ -111,7 +111,7 @@ impl Language {
             ("{amount}", paid.map(|paid| self.money(&paid))),
             ("{date}", at.and_then(|at| self.day(at))),
         ];
-        let (mut said, mut rest) = (
+        let (mut description, mut rest) = (
             String::new(),
             self.texts.get(&message).map_or("", String::as_str),
         );
@@ -122,9 +122,9 @@ impl Language {
             let part = named.try_fold(part.to_owned(), |part, (name, value)| {
                 Some(part.replace(name, value.as_ref()?))
             });
-            (said, rest) = (said + before + &part.unwrap_or_default(), after);
+            (description, rest) = (description + before + &part.unwrap_or_default(), after);
         }
-        safe_text(&(said + rest)).into_owned()
+        safe_text(&(description + rest)).into_owned()
     }
 }
 

@@ -148,10 +148,9 @@ pub(super) fn amounts(text: &str) -> (Vec<AskedAmount>, String) {
                 && (currency(word.as_str()).is_some() || is_several(word.as_str()))
         };
         let before = seen.name("before").filter(names);
-        let after = seen
-            .name("after")
-            .filter(names)
-            .filter(|word| before.is_some() || is_joined(word) || !leads_on(text, word.end()));
+        let after = seen.name("after").filter(names).filter(|word| {
+            before.is_some() || is_joined(word) || !is_followed_by_number(text, word.end())
+        });
         from = after.map_or(number.end(), |word| word.end());
         let words: Vec<&str> = [before, after]
             .into_iter()
@@ -224,7 +223,7 @@ fn currency(word: &str) -> Option<Currency> {
 
 /// Whether another number follows a code. In `88213 JPY 1800` the code belongs to the second
 /// number. A time of day is no such number.
-fn leads_on(text: &str, end: usize) -> bool {
+fn is_followed_by_number(text: &str, end: usize) -> bool {
     let rest = text.get(end..).unwrap_or_default();
     let rest = rest.trim_start_matches([' ', '\u{a0}', '\u{202f}']);
     let after_digits = rest.trim_start_matches(|c: char| c.is_ascii_digit());

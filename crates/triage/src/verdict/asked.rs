@@ -1,6 +1,6 @@
 //! Selects the purchases that a support question is about.
 
-use super::books::{Books, Purchase};
+use super::case_facts::{CaseFacts, Purchase};
 use crate::search_term::ids_in;
 use payments::spelling::{Spelling, same_order};
 
@@ -13,7 +13,7 @@ pub(super) enum About<'a, 'b> {
 /// Selects the purchases that a support question names. It tries the records that the search found,
 /// then exact order, key, payment, charge and customer ids, then other spellings of an order. A
 /// question that names nothing covers all purchases.
-pub(super) fn about<'a, 'b>(books: &'b Books<'a>) -> About<'a, 'b> {
+pub(super) fn about<'a, 'b>(case_facts: &'b CaseFacts<'a>) -> About<'a, 'b> {
     let real = |purchase: &&Purchase<'_>| {
         !purchase.charges.is_empty()
             || !purchase.payments.is_empty()
@@ -21,11 +21,17 @@ pub(super) fn about<'a, 'b>(books: &'b Books<'a>) -> About<'a, 'b> {
             || !purchase.records.is_empty()
             || purchase.may_be_lost()
     };
-    let all = || books.purchases.iter().filter(real);
+    let all = || case_facts.purchases.iter().filter(real);
     let found: Vec<&Purchase<'_>> = all()
-        .filter(|purchase| books.case.found.iter().any(|id| purchase.keys.contains(id)))
+        .filter(|purchase| {
+            case_facts
+                .case
+                .found
+                .iter()
+                .any(|id| purchase.keys.contains(id))
+        })
         .collect();
-    if !books.case.found.is_empty() {
+    if !case_facts.case.found.is_empty() {
         // All rows were read for the found records, so use them all if none has one of their keys.
         return About::Purchases(if found.is_empty() {
             all().collect()
@@ -33,7 +39,7 @@ pub(super) fn about<'a, 'b>(books: &'b Books<'a>) -> About<'a, 'b> {
             found
         });
     }
-    let asked = books.case.asked.as_deref().unwrap_or_default();
+    let asked = case_facts.case.asked.as_deref().unwrap_or_default();
     let mut ids = ids_in(asked);
     // "An order 12 hours ago" names no order.
     let order = order_in(asked).filter(|word| {
@@ -42,10 +48,10 @@ pub(super) fn about<'a, 'b>(books: &'b Books<'a>) -> About<'a, 'b> {
             || ids.iter().any(|id| id == number || id == word)
     });
     ids.extend(order.map(str::to_owned));
-    let exact: Vec<&Purchase<'_>> = books
+    let exact: Vec<&Purchase<'_>> = case_facts
         .purchases
         .iter()
-        .filter(|purchase| ids.iter().any(|id| names(books, purchase, id)))
+        .filter(|purchase| ids.iter().any(|id| names(case_facts, purchase, id)))
         .collect();
     if !exact.is_empty() {
         return About::Purchases(exact.into_iter().filter(real).collect());
@@ -90,11 +96,11 @@ fn order_in(asked: &str) -> Option<&str> {
     }
 }
 
-fn names(books: &Books<'_>, purchase: &Purchase<'_>, id: &str) -> bool {
+fn names(case_facts: &CaseFacts<'_>, purchase: &Purchase<'_>, id: &str) -> bool {
     purchase.order.as_deref() == Some(id)
         || purchase.order_code.is_some_and(|code| code.as_str() == id)
         || purchase.keys.iter().any(|key| key.key.as_str() == id)
-        || purchase.charge(books.names.main(id)).is_some()
+        || purchase.charge(case_facts.names.main(id)).is_some()
         || purchase.payments.iter().any(|payment| {
             payment
                 .id

@@ -1,31 +1,35 @@
 //! Weakens a verdict that relies on an empty response, unless calibration shows that such a
 //! response can be trusted.
 
-use super::books::{Books, Purchase};
-use super::conclude::One;
+use super::case_facts::{CaseFacts, Purchase};
+use super::conclude::PurchaseVerdict;
 use super::next::Need;
 use super::{Confidence, Verdict};
 use payments::calibration::Calibration;
 
-pub(super) fn weigh(books: &Books<'_>, purchase: &Purchase<'_>, one: &mut One) {
-    match &books.case.calibration {
+pub(super) fn weigh(
+    case_facts: &CaseFacts<'_>,
+    purchase: &Purchase<'_>,
+    judged: &mut PurchaseVerdict,
+) {
+    match &case_facts.case.calibration {
         None | Some(Calibration::Confirmed) => {}
         Some(Calibration::NoPaidRows) => {
-            one.at_most(Confidence::Medium);
-            one.because.push(
+            judged.at_most(Confidence::Medium);
+            judged.because.push(
                 "There is no paid payment with which to test the provider's API key and \
                  account, so an empty response is weaker evidence."
                     .to_owned(),
             );
         }
-        Some(Calibration::Failed { why }) => one.cannot_rule_out_a_charge(format!(
+        Some(Calibration::Failed { why }) => judged.cannot_rule_out_a_charge(format!(
             "An empty response from the provider proves nothing in this case. {}.",
             why.trim_end_matches('.')
         )),
     }
-    for step in purchase.steps(books.case) {
+    for step in purchase.steps(case_facts.case) {
         if let Some(id) = &step.unknown_id {
-            one.cannot_rule_out_a_charge(format!(
+            judged.cannot_rule_out_a_charge(format!(
                 "The provider does not know {id}, which our database stores. This does not \
                  prove that nothing was charged: the id may belong to another account or \
                  mode. Check the API key under [providers], and for a connected account map \
@@ -33,7 +37,7 @@ pub(super) fn weigh(books: &Books<'_>, purchase: &Purchase<'_>, one: &mut One) {
             ));
         }
         if let Some(why) = &step.unanswered
-            && one.verdict == Verdict::NotKnown
+            && judged.verdict == Verdict::NotKnown
             && step.why.is_none()
         {
             let sentence = format!(
@@ -41,10 +45,10 @@ pub(super) fn weigh(books: &Books<'_>, purchase: &Purchase<'_>, one: &mut One) {
                  and address.",
                 why.trim_end_matches('.')
             );
-            if !one.because.contains(&sentence) {
-                one.because.push(sentence);
+            if !judged.because.contains(&sentence) {
+                judged.because.push(sentence);
             }
-            one.needs.insert(Need::Lookup);
+            judged.needs.insert(Need::Lookup);
         }
     }
 }

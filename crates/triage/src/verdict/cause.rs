@@ -5,9 +5,9 @@ use std::collections::HashMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::books::{Books, Placed, Purchase};
+use super::case_facts::{CaseFacts, Placed, Purchase};
 use payments::ids::RecordId;
-use payments::time::{Instant, Seconds, clock, words};
+use payments::time::{Instant, Seconds, clock, format_duration};
 
 mod charge_without_payment;
 mod key_expired;
@@ -51,7 +51,7 @@ impl Cause {
             .chain([Self::GlobalKey])
     }
 
-    pub fn word(self) -> &'static str {
+    pub fn as_str(self) -> &'static str {
         match self {
             Self::KeyExpired => "the key had expired before the retry",
             Self::RecordDeleted => "the record was deleted and the retry charged again",
@@ -85,7 +85,7 @@ impl Cause {
     }
 
     /// Returns the query in `queries/questions` that finds other cases with this cause.
-    pub fn question(self) -> &'static str {
+    pub fn query(self) -> &'static str {
         match self {
             Self::KeyExpired => "get_others_key_expired",
             Self::RecordDeleted => "get_others_record_deleted",
@@ -122,7 +122,7 @@ pub(super) const OWN_SKEW: Seconds = Seconds(5);
 
 /// A purchase with several charges that are not refunded.
 pub(super) struct Twice<'a, 'b> {
-    pub books: &'b Books<'a>,
+    pub case_facts: &'b CaseFacts<'a>,
     pub purchase: &'b Purchase<'a>,
     /// Those charges, earliest first.
     pub standing: Vec<&'b Placed<'a>>,
@@ -158,7 +158,10 @@ pub(super) fn at(instant: Option<Instant>) -> String {
 pub(super) fn later(first: Option<Instant>, second: Option<Instant>) -> String {
     match (first, second) {
         (Some(first), Some(second)) if second > first => {
-            format!(" ({} later)", words(payments::time::age(first, second)))
+            format!(
+                " ({} later)",
+                format_duration(payments::time::age(first, second))
+            )
         }
         _ => String::new(),
     }

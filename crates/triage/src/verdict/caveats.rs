@@ -1,36 +1,31 @@
 //! Adds the provider's caveats to a verdict, and lowers its confidence where they matter.
 
-use super::books::Purchase;
+use super::case_facts::Purchase;
 use super::charge_state::ChargeState;
-use super::conclude::One;
+use super::conclude::PurchaseVerdict;
 use super::next::Need;
 use super::{Confidence, Verdict};
 use payments::evidence::Class;
 
-pub(super) fn weigh(purchase: &Purchase<'_>, one: &mut One) {
+pub(super) fn weigh(purchase: &Purchase<'_>, judged: &mut PurchaseVerdict) {
     let charges = || purchase.standing().filter_map(|placed| placed.seen.charge);
     let returned = || {
         let all = purchase.charges.iter().map(|placed| &placed.seen);
-        all.filter(|seen| {
-            matches!(
-                seen.state,
-                ChargeState::GivenBack | ChargeState::ChargedBack
-            )
-        })
-        .filter_map(|seen| seen.charge)
-        .filter(|charge| charge.class != Some(Class::Succeeded) && !charge.caveats.is_empty())
+        all.filter(|seen| matches!(seen.state, ChargeState::Refunded | ChargeState::ChargedBack))
+            .filter_map(|seen| seen.charge)
+            .filter(|charge| charge.class != Some(Class::Succeeded) && !charge.caveats.is_empty())
     };
     // The merchant may still have a part of such a charge.
     if returned().next().is_some() {
-        one.at_most(Confidence::Medium);
-        one.needs.insert(Need::Person);
+        judged.at_most(Confidence::Medium);
+        judged.needs.insert(Need::Person);
     }
     for caveat in charges()
         .chain(returned())
         .flat_map(|charge| &charge.caveats)
     {
-        if !one.because.contains(caveat) {
-            one.because.push(caveat.clone());
+        if !judged.because.contains(caveat) {
+            judged.because.push(caveat.clone());
         }
     }
     // A status that was escalated because nobody knows its meaning supports no verdict.
@@ -38,24 +33,24 @@ pub(super) fn weigh(purchase: &Purchase<'_>, one: &mut One) {
         .charges
         .iter()
         .filter_map(|placed| placed.seen.charge);
-    if one.verdict == Verdict::InDoubt
-        && one.needs.contains(&Need::Person)
+    if judged.verdict == Verdict::InDoubt
+        && judged.needs.contains(&Need::Person)
         && all.any(|charge| charge.class == Some(Class::Unrecognised))
     {
-        one.verdict = Verdict::NotKnown;
-        one.at_most(Confidence::Medium);
+        judged.verdict = Verdict::NotKnown;
+        judged.at_most(Confidence::Medium);
     }
     // "Charged once" stays true after a refund, but these two verdicts claim that the merchant
     // still has the money.
     let claims_money = matches!(
-        one.verdict,
+        judged.verdict,
         Verdict::PaidNotRecorded | Verdict::ChargedTwice
     );
     if claims_money && charges().any(|charge| !charge.refund_visibility.is_shown()) {
-        one.at_most(Confidence::Medium);
+        judged.at_most(Confidence::Medium);
         // One of the charges may have been refunded already.
-        if one.needs.remove(&Need::RefundOne) {
-            one.needs.insert(Need::Person);
+        if judged.needs.remove(&Need::RefundOne) {
+            judged.needs.insert(Need::Person);
         }
     }
 }

@@ -10,7 +10,7 @@ use super::super::case::{Case, Charge, SettlementLine, Webhook};
 use super::names::{Kinds, Known, Names, kinds, name};
 use super::report::{Lines, settled};
 use super::{events, merge_rows};
-use payments::evidence::told::{Says, says};
+use payments::evidence::reported::{Says, says};
 use payments::evidence::{Class, DisputeState, RefundState};
 use payments::payment::PaymentStatus;
 use payments::time::Instant;
@@ -53,7 +53,7 @@ pub(super) enum ChargeState {
     /// Charged back by the bank.
     ChargedBack,
     /// Captured and refunded.
-    GivenBack,
+    Refunded,
     /// Authorised but not captured.
     Held,
     Open,
@@ -69,7 +69,7 @@ impl ChargeState {
 
     /// Whether the charge took money at some time.
     pub(super) fn was_taken(self) -> bool {
-        self.stands() || matches!(self, Self::ChargedBack | Self::GivenBack)
+        self.stands() || matches!(self, Self::ChargedBack | Self::Refunded)
     }
 }
 
@@ -78,14 +78,14 @@ impl ChargeState {
 pub(super) enum Source {
     Provider,
     /// A settlement report or an event, which no later look-up has confirmed.
-    Told,
+    Reported,
     /// Only our database: a payment or record that stores its id.
-    Books,
+    Database,
 }
 
 /// One charge, merged from all sources.
 #[derive(Debug, Clone)]
-pub(super) struct Seen<'a> {
+pub(super) struct MergedCharge<'a> {
     /// The provider's id for it; empty when it has none.
     pub name: String,
     /// The provider's row, if there is one. Of several rows for one charge, this is the most
@@ -103,10 +103,10 @@ pub(super) struct Seen<'a> {
     pub at: Option<Instant>,
     pub asked_at: Option<Instant>,
     /// An uncertainty about it that is not a contradiction.
-    pub doubt: Option<&'a str>,
+    pub warning: Option<&'a str>,
 }
 
-impl Seen<'_> {
+impl MergedCharge<'_> {
     /// Creates a charge of which only the id is known.
     pub(super) fn new(name: &str, source: Source, at: Option<Instant>) -> Self {
         Self {
@@ -120,7 +120,7 @@ impl Seen<'_> {
             currency: None,
             at,
             asked_at: None,
-            doubt: None,
+            warning: None,
         }
     }
 
@@ -164,7 +164,7 @@ pub(super) fn all<'a>(
     names: &mut Names<'a>,
     contradictions: &mut Vec<Contradiction>,
     loose_events: &mut Vec<&'a Webhook>,
-) -> Vec<Seen<'a>> {
+) -> Vec<MergedCharge<'a>> {
     let mut rows: BTreeMap<&'a str, Vec<&'a Charge>> = BTreeMap::new();
     let mut nameless = Vec::new();
     for charge in case.charges.iter().flatten() {
@@ -173,34 +173,38 @@ pub(super) fn all<'a>(
             None => nameless.push(charge),
         }
     }
-    let mut all: BTreeMap<&'a str, Seen<'a>> = BTreeMap::new();
+    let mut all: BTreeMap<&'a str, MergedCharge<'a>> = BTreeMap::new();
     for (name, rows) in &rows {
         if let Some(seen) = merge_rows::merge(name, rows, contradictions) {
             all.insert(name, seen);
         }
     }
     if case.charges.is_none() {
-        from_our_books(case, names, &mut all);
+        from_our_database(case, names, &mut all);
     }
     add_report(case, names, &mut all, contradictions);
     add_events(case, names, &mut all, contradictions, loose_events);
-    let mut all: Vec<Seen<'a>> = all.into_values().collect();
+    let mut all: Vec<MergedCharge<'a>> = all.into_values().collect();
     if !nameless.is_empty() {
         contradictions.push(Contradiction::of_all(
             "a charge has no provider id, so it cannot be distinguished from the others",
         ));
         // Two charges without an id may be the same one.
-        all.extend(nameless.into_iter().map(|charge| Seen {
+        all.extend(nameless.into_iter().map(|charge| MergedCharge {
             charge: Some(charge),
             state: ChargeState::Open,
-            ..Seen::new("", Source::Provider, charge.created_at)
+            ..MergedCharge::new("", Source::Provider, charge.created_at)
         }));
     }
     all
 }
 
 /// Adds the charges that our database stores, for a case without a look-up.
-fn from_our_books<'a>(case: &'a Case, names: &Names<'a>, all: &mut BTreeMap<&'a str, Seen<'a>>) {
+fn from_our_database<'a>(
+    case: &'a Case,
+    names: &Names<'a>,
+    all: &mut BTreeMap<&'a str, MergedCharge<'a>>,
+) {
     let mut paid: Vec<_> = case
         .payments
         .iter()
@@ -210,10 +214,10 @@ fn from_our_books<'a>(case: &'a Case, names: &Names<'a>, all: &mut BTreeMap<&'a 
     paid.sort_by_key(|row| (row.created_at, &row.id));
     for payment in paid {
         if let Some(name) = name(payment.provider_ref.as_ref()) {
-            all.entry(names.main(name)).or_insert_with(|| Seen {
+            all.entry(names.main(name)).or_insert_with(|| MergedCharge {
                 kept: payment.amount,
                 currency: payment.currency.as_ref(),
-                ..Seen::new(names.main(name), Source::Books, payment.created_at)
+                ..MergedCharge::new(names.main(name), Source::Database, payment.created_at)
             });
         }
     }
@@ -226,8 +230,9 @@ fn from_our_books<'a>(case: &'a Case, names: &Names<'a>, all: &mut BTreeMap<&'a 
             record.status.as_deref(),
             name(record.provider_ref.as_ref()),
         ) {
-            all.entry(names.main(name))
-                .or_insert_with(|| Seen::new(names.main(name), Source::Books, record.created_at));
+            all.entry(names.main(name)).or_insert_with(|| {
+                MergedCharge::new(names.main(name), Source::Database, record.created_at)
+            });
         }
     }
 }
@@ -236,7 +241,7 @@ fn from_our_books<'a>(case: &'a Case, names: &Names<'a>, all: &mut BTreeMap<&'a 
 fn add_report<'a>(
     case: &'a Case,
     names: &mut Names<'a>,
-    all: &mut BTreeMap<&'a str, Seen<'a>>,
+    all: &mut BTreeMap<&'a str, MergedCharge<'a>>,
     contradictions: &mut Vec<Contradiction>,
 ) {
     let lines = settled(case, names);
@@ -258,14 +263,14 @@ fn add_report<'a>(
                 .or(seen.charge.and_then(|row| row.amount)),
             currency: seen.currency.map(String::as_str),
             at: seen.at,
-            is_upper_limit: seen.source == Source::Books,
+            is_upper_limit: seen.source == Source::Database,
         })
         .collect();
     let unsure = names.match_lines(&known, &paid, |name| {
         lines.get(name).is_some_and(Lines::is_reduced)
     });
     for (_, seen) in all.iter_mut().filter(|(name, _)| unsure.contains(*name)) {
-        seen.doubt = Some(
+        seen.warning = Some(
             "the settlement report has a charge of this amount under another id, which is \
              most likely the same charge",
         );
@@ -279,11 +284,11 @@ fn add_report<'a>(
             }
             None => {
                 if let Some(line) = lines.charge {
-                    let mut seen = Seen {
+                    let mut seen = MergedCharge {
                         kept: lines.taken(),
                         currency: line.currency.as_ref(),
                         line: Some(line),
-                        ..Seen::new(name, Source::Told, line.at)
+                        ..MergedCharge::new(name, Source::Reported, line.at)
                     };
                     if is_undone(&seen, lines) {
                         seen.state = ChargeState::Refused;
@@ -298,7 +303,7 @@ fn add_report<'a>(
 }
 
 /// Applies a charge's report lines to its state. Returns a contradiction, if there is one.
-fn with_lines<'a>(seen: &mut Seen<'a>, lines: &Lines<'a>) -> Option<String> {
+fn with_lines<'a>(seen: &mut MergedCharge<'a>, lines: &Lines<'a>) -> Option<String> {
     seen.line = lines.charge;
     let name = seen.name.clone();
     if is_undone(seen, lines) {
@@ -311,7 +316,7 @@ fn with_lines<'a>(seen: &mut Seen<'a>, lines: &Lines<'a>) -> Option<String> {
         }
         if seen.state.stands() {
             seen.state = ChargeState::Refused;
-            seen.source = Source::Told;
+            seen.source = Source::Reported;
         }
         return None;
     }
@@ -332,7 +337,7 @@ fn with_lines<'a>(seen: &mut Seen<'a>, lines: &Lines<'a>) -> Option<String> {
                     .is_none_or(|(asked, at)| asked < at) =>
             {
                 seen.state = ChargeState::Taken;
-                seen.source = Source::Told;
+                seen.source = Source::Reported;
                 seen.kept = taken;
             }
             ChargeState::Held | ChargeState::Open => {
@@ -346,9 +351,9 @@ fn with_lines<'a>(seen: &mut Seen<'a>, lines: &Lines<'a>) -> Option<String> {
             | ChargeState::Refunding
             | ChargeState::Disputed
             | ChargeState::ChargedBack
-            | ChargeState::GivenBack => {
-                if seen.source == Source::Books {
-                    seen.source = Source::Told;
+            | ChargeState::Refunded => {
+                if seen.source == Source::Database {
+                    seen.source = Source::Reported;
                     if lines.undone() > 0 {
                         seen.kept = taken;
                     }
@@ -361,19 +366,19 @@ fn with_lines<'a>(seen: &mut Seen<'a>, lines: &Lines<'a>) -> Option<String> {
 }
 
 /// Whether the report reverses the whole charge as failed, as it does for a debit that bounced.
-fn is_undone(seen: &Seen<'_>, lines: &Lines<'_>) -> bool {
+fn is_undone(seen: &MergedCharge<'_>, lines: &Lines<'_>) -> bool {
     let asked_for = seen.charge.and_then(|row| row.amount);
     let whole = lines.gross().or(asked_for).or(seen.kept);
     lines.undone() > 0 && whole.is_some_and(|whole| lines.undone() >= whole)
 }
 
 /// Whether the provider was asked after the last line that takes money back.
-fn is_newer(seen: &Seen<'_>, lines: &Lines<'_>) -> bool {
+fn is_newer(seen: &MergedCharge<'_>, lines: &Lines<'_>) -> bool {
     (seen.asked_at.zip(lines.changed_at)).is_some_and(|(asked, changed)| asked >= changed)
 }
 
 /// Subtracts the report's refunds and chargebacks, but not those that the provider has explained since.
-fn subtract_returns(seen: &mut Seen<'_>, lines: &Lines<'_>) {
+fn subtract_returns(seen: &mut MergedCharge<'_>, lines: &Lines<'_>) {
     let taken = seen.kept.map(|kept| kept.saturating_add(seen.returned));
     let mut refunded = lines.refunded();
     let mut charged_back = lines.charged_back();
@@ -396,11 +401,16 @@ fn subtract_returns(seen: &mut Seen<'_>, lines: &Lines<'_>) {
     // sum.
     let returned = refunded.max(seen.returned).saturating_add(charged_back);
     if seen.state.was_taken() && returned > seen.returned {
-        give_back(seen, taken, returned, charged_back > 0);
+        apply_refund(seen, taken, returned, charged_back > 0);
     }
 }
 
-fn give_back(seen: &mut Seen<'_>, taken: Option<i64>, returned: i64, charged_back: bool) {
+fn apply_refund(
+    seen: &mut MergedCharge<'_>,
+    taken: Option<i64>,
+    returned: i64,
+    charged_back: bool,
+) {
     // Refunds and chargebacks together can exceed the captured amount. Nothing is left then.
     let returned = taken.map_or(returned, |taken| returned.min(taken));
     seen.returned = returned;
@@ -409,7 +419,7 @@ fn give_back(seen: &mut Seen<'_>, taken: Option<i64>, returned: i64, charged_bac
         seen.state = if charged_back {
             ChargeState::ChargedBack
         } else {
-            ChargeState::GivenBack
+            ChargeState::Refunded
         };
     }
 }
@@ -419,7 +429,7 @@ fn give_back(seen: &mut Seen<'_>, taken: Option<i64>, returned: i64, charged_bac
 fn add_events<'a>(
     case: &'a Case,
     names: &Names<'a>,
-    all: &mut BTreeMap<&'a str, Seen<'a>>,
+    all: &mut BTreeMap<&'a str, MergedCharge<'a>>,
     contradictions: &mut Vec<Contradiction>,
     loose_events: &mut Vec<&'a Webhook>,
 ) {
@@ -437,15 +447,15 @@ fn add_events<'a>(
         .map(|name| names.main(name))
         .collect();
     let mut events: HashMap<&'a str, Vec<&'a Webhook>> = HashMap::new();
-    let mut told: Vec<(Option<Says>, &'a Webhook)> = case
+    let mut reported: Vec<(Option<Says>, &'a Webhook)> = case
         .webhooks
         .iter()
         .flatten()
         .map(|event| (event.kind.as_deref().and_then(says), event))
         .collect();
     // Process captures first, so that later events find their charge.
-    told.sort_by_key(|(says, event)| (*says != Some(Says::Taken), event.at, &event.event));
-    for (says, event) in told {
+    reported.sort_by_key(|(says, event)| (*says != Some(Says::Taken), event.at, &event.event));
+    for (says, event) in reported {
         let Some(mut name) = name(event.provider_ref.as_ref()).map(|name| names.main(name)) else {
             continue;
         };
@@ -455,7 +465,7 @@ fn add_events<'a>(
                 (Some(Says::Taken), _)
                     if ours.contains(name) || (ours.is_empty() && !has_other_id(all, name)) =>
                 {
-                    all.insert(name, Seen::new(name, Source::Told, event.at));
+                    all.insert(name, MergedCharge::new(name, Source::Reported, event.at));
                 }
                 (Some(Says::Taken) | None, _) => continue,
                 // Two ids with the same prefix are different charges.
@@ -468,7 +478,7 @@ fn add_events<'a>(
                 (Some(_), Some(only)) => {
                     name = only;
                     if let Some(seen) = all.get_mut(name) {
-                        seen.doubt = Some(
+                        seen.warning = Some(
                             "a provider event names a charge by another id, which is most \
                              likely the same charge",
                         );
@@ -485,8 +495,8 @@ fn add_events<'a>(
     for (name, seen) in all {
         if let Some(events) = events.get_mut(name) {
             events.sort_by_key(|event| (event.at, &event.event));
-            if seen.source == Source::Books {
-                seen.source = Source::Told;
+            if seen.source == Source::Database {
+                seen.source = Source::Reported;
             }
             if let Some(what) = events::apply(seen, events) {
                 contradictions.push(Contradiction::about(name, what));
@@ -496,7 +506,7 @@ fn add_events<'a>(
 }
 
 /// Whether a charge is known by an id of another kind: `ch_1` may be `pi_1`.
-fn has_other_id(all: &BTreeMap<&str, Seen<'_>>, name: &str) -> bool {
+fn has_other_id(all: &BTreeMap<&str, MergedCharge<'_>>, name: &str) -> bool {
     all.keys()
         .any(|known| kinds(known, name) == Kinds::Different)
 }

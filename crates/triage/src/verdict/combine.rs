@@ -3,10 +3,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::asked::{About, about};
-use super::books::{Books, Placed, Purchase};
-use super::conclude::{self, One};
-use super::give_back::surplus;
+use super::case_facts::{CaseFacts, Placed, Purchase};
+use super::conclude::{self, PurchaseVerdict};
 use super::next::{Need, next};
+use super::to_refund::surplus;
 use super::{Confidence, Next, OrderAnswer, Triage, Verdict, nearby, unattributed};
 use crate::case::Request;
 use payments::calibration::Calibration;
@@ -20,19 +20,23 @@ const SENTENCES: usize = 24;
 
 /// Returns the verdict of the most urgent purchase, merged with all others that have the same
 /// verdict.
-pub(super) fn answer(books: &Books<'_>) -> Triage {
-    let purchases = match about(books) {
+pub(super) fn answer(case_facts: &CaseFacts<'_>) -> Triage {
+    let purchases = match about(case_facts) {
         About::Purchases(purchases) => purchases,
         About::Absent(order) => {
             let why = format!(
                 "Order {order} was not checked: the data of this case covers only other orders."
             );
-            return triage(One::not_known(why), Vec::new(), Totals::default());
+            return triage(
+                PurchaseVerdict::not_known(why),
+                Vec::new(),
+                Totals::default(),
+            );
         }
     };
-    let mut ones: Vec<(&Purchase<'_>, One)> = purchases
+    let mut ones: Vec<(&Purchase<'_>, PurchaseVerdict)> = purchases
         .iter()
-        .map(|purchase| (*purchase, conclude::one(books, purchase)))
+        .map(|purchase| (*purchase, conclude::judge_purchase(case_facts, purchase)))
         .collect();
     ones.sort_by_key(|(_, one)| urgency(one.verdict));
     let orders = ones
@@ -40,7 +44,7 @@ pub(super) fn answer(books: &Books<'_>) -> Triage {
         .map(|(purchase, one)| order_answer(purchase, one))
         .collect();
     let Some(verdict) = ones.first().map(|(_, one)| one.verdict) else {
-        return triage(nothing(books), orders, Totals::default());
+        return triage(nothing(case_facts), orders, Totals::default());
     };
     let (same, _): (Vec<_>, Vec<_>) = ones
         .into_iter()
@@ -59,9 +63,9 @@ pub(super) fn answer(books: &Books<'_>) -> Triage {
     if several && !apart(&paid) {
         let why = "There are several unrefunded charges. An order id is missing, so it is not known \
          whether they are for one purchase.";
-        one = One {
+        one = PurchaseVerdict {
             charges: one.charges,
-            ..One::not_known(why.to_owned())
+            ..PurchaseVerdict::not_known(why.to_owned())
         };
     } else if several {
         one.verdict = Verdict::TwoOrders;
@@ -74,12 +78,12 @@ pub(super) fn answer(books: &Books<'_>) -> Triage {
             one.at_most(Confidence::Medium);
         }
     }
-    nearby::weigh(books.case, &mut one);
+    nearby::weigh(case_facts.case, &mut one);
     one.because.truncate(SENTENCES);
     triage(one, orders, too_much)
 }
 
-fn triage(one: One, orders: Vec<OrderAnswer>, too_much: Totals) -> Triage {
+fn triage(one: PurchaseVerdict, orders: Vec<OrderAnswer>, too_much: Totals) -> Triage {
     let mut charges = one.charges;
     charges.sort();
     charges.dedup();
@@ -98,29 +102,29 @@ fn triage(one: One, orders: Vec<OrderAnswer>, too_much: Totals) -> Triage {
     }
 }
 
-fn order_answer(purchase: &Purchase<'_>, one: &One) -> OrderAnswer {
-    let next = next(&one.needs);
+fn order_answer(purchase: &Purchase<'_>, judged: &PurchaseVerdict) -> OrderAnswer {
+    let next = next(&judged.needs);
     OrderAnswer {
         order: purchase.order.clone().map(payments::ids::OrderId::new),
         order_code: purchase.order_code.cloned(),
-        verdict: one.verdict,
-        charges: one.charges.clone(),
+        verdict: judged.verdict,
+        charges: judged.charges.clone(),
         taken: purchase.standing().filter_map(amount).collect(),
         next,
-        give_back: if next == Next::RefundOne {
+        to_refund: if next == Next::RefundOne {
             surplus(purchase)
         } else {
             Vec::new()
         },
-        confidence: one.confidence,
+        confidence: judged.confidence,
     }
 }
 
 /// Merges purchases that have the same verdict.
-fn together(all: Vec<(&Purchase<'_>, One)>) -> One {
+fn together(all: Vec<(&Purchase<'_>, PurchaseVerdict)>) -> PurchaseVerdict {
     let mut all = all.into_iter().map(|(_, one)| one);
     let Some(mut first) = all.next() else {
-        return One::not_known(String::new());
+        return PurchaseVerdict::not_known(String::new());
     };
     for other in all {
         first.confidence = first.confidence.max(other.confidence);
@@ -143,25 +147,27 @@ fn together(all: Vec<(&Purchase<'_>, One)>) -> One {
 }
 
 /// Returns the verdict for a case that has no purchase.
-fn nothing(books: &Books<'_>) -> One {
-    let case = books.case;
+fn nothing(case_facts: &CaseFacts<'_>) -> PurchaseVerdict {
+    let case = case_facts.case;
     if let Some(Calibration::Failed { why }) = &case.calibration {
-        One::not_known(why.clone())
+        PurchaseVerdict::not_known(why.clone())
     } else if !case.unattributed.is_empty() {
         let charges = case.unattributed.iter().take(SENTENCES);
-        One {
+        PurchaseVerdict {
             because: charges.map(unattributed::describe).collect(),
-            ..One::new(Verdict::NotKnown, Confidence::Medium, [Need::Person])
+            ..PurchaseVerdict::new(Verdict::NotKnown, Confidence::Medium, [Need::Person])
         }
     } else if case.charges.is_some() && case.payments.is_some() {
         let because =
             vec!["Neither the provider nor our database has a charge or a payment.".to_owned()];
-        One {
+        PurchaseVerdict {
             because,
-            ..One::new(Verdict::NotCharged, Confidence::Medium, [])
+            ..PurchaseVerdict::new(Verdict::NotCharged, Confidence::Medium, [])
         }
     } else {
-        One::not_known("There is no charge or payment on which to base a verdict.".to_owned())
+        PurchaseVerdict::not_known(
+            "There is no charge or payment on which to base a verdict.".to_owned(),
+        )
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use super::books::{Books, Placed, Purchase};
+use super::case_facts::{CaseFacts, Placed, Purchase};
 use super::cause::{self, Twice};
 use super::charge_state::{ChargeState, Source};
 use super::next::Need;
@@ -24,7 +24,7 @@ const FRESH: Seconds = Seconds(300);
 const IN_CHECKOUT: Seconds = Seconds(900);
 
 #[derive(Debug, Clone)]
-pub(super) struct One {
+pub(super) struct PurchaseVerdict {
     pub verdict: Verdict,
     pub confidence: Confidence,
     pub needs: BTreeSet<Need>,
@@ -36,7 +36,7 @@ pub(super) struct One {
     pub charges: Vec<ProviderRef>,
 }
 
-impl One {
+impl PurchaseVerdict {
     pub(super) fn new(
         verdict: Verdict,
         confidence: Confidence,
@@ -88,13 +88,16 @@ impl One {
     }
 }
 
-pub(super) fn one(books: &Books<'_>, purchase: &Purchase<'_>) -> One {
+pub(super) fn judge_purchase(
+    case_facts: &CaseFacts<'_>,
+    purchase: &Purchase<'_>,
+) -> PurchaseVerdict {
     if purchase
         .charges
         .iter()
-        .any(|charge| charge.seen.doubt == Some(MAY_BE_FOREIGN))
+        .any(|charge| charge.seen.warning == Some(MAY_BE_FOREIGN))
     {
-        return One::not_known(format!(
+        return PurchaseVerdict::not_known(format!(
             "The verdict is not certain, because {MAY_BE_FOREIGN}."
         ));
     }
@@ -107,119 +110,124 @@ pub(super) fn one(books: &Books<'_>, purchase: &Purchase<'_>) -> One {
         .iter()
         .copied()
         .partition(|charge| largest.is_some_and(|largest| is_verification(charge, largest)));
-    let mut one = match counted.as_slice() {
-        [] => none(books, purchase),
-        [charge] => single(books, purchase, charge),
-        [..] => several(books, purchase, &counted),
+    let mut judged = match counted.as_slice() {
+        [] => judge_no_charge(case_facts, purchase),
+        [charge] => single(case_facts, purchase, charge),
+        [..] => judge_several_charges(case_facts, purchase, &counted),
     };
-    one.charges = standing
+    judged.charges = standing
         .iter()
         .map(|charge| ProviderRef::new(charge.seen.name.clone()))
         .collect();
-    recovery_steps(books, purchase, &mut one);
-    more_ends_than_paid(purchase, &mut one);
-    let odd = contradictions::find(books, purchase);
+    recovery_steps(case_facts, purchase, &mut judged);
+    add_refund_and_dispute_needs(purchase, &mut judged);
+    let odd = contradictions::find(case_facts, purchase);
     if !odd.is_empty() {
         // Two unrefunded charges remain a double charge despite a contradiction, but someone has to
         // check before refunding.
-        if one.verdict != Verdict::ChargedTwice {
-            one = One {
-                because: one.because,
-                charges: one.charges,
-                ..One::new(Verdict::NotKnown, Confidence::Low, [])
+        if judged.verdict != Verdict::ChargedTwice {
+            judged = PurchaseVerdict {
+                because: judged.because,
+                charges: judged.charges,
+                ..PurchaseVerdict::new(Verdict::NotKnown, Confidence::Low, [])
             };
         }
-        one.needs.remove(&Need::RefundOne);
-        one.needs.insert(Need::Person);
-        one.confidence = Confidence::Low;
+        judged.needs.remove(&Need::RefundOne);
+        judged.needs.insert(Need::Person);
+        judged.confidence = Confidence::Low;
     }
-    if one.because.is_empty() {
-        one.because = labels::rows(purchase);
+    if judged.because.is_empty() {
+        judged.because = labels::rows(purchase);
     }
     if let Some(small) = verifications.first() {
-        one.because.push(format!(
+        judged.because.push(format!(
             "Charge {} is so small that it was most likely a card verification. It is not a \
              double charge, but it was not refunded.",
             small.seen.name
         ));
-        one.at_most(Confidence::Medium);
-        one.needs.insert(Need::Person);
+        judged.at_most(Confidence::Medium);
+        judged.needs.insert(Need::Person);
     }
-    if let (Some(event), false) = (books.loose_events.first(), standing.is_empty()) {
+    if let (Some(event), false) = (case_facts.loose_events.first(), standing.is_empty()) {
         let kind = event.kind.as_deref().unwrap_or("an event");
-        one.because.push(format!(
+        judged.because.push(format!(
             "The provider reported {kind}, but it is not known for which charge. Check with \
              the provider first."
         ));
-        one.at_most(Confidence::Medium);
-        one.needs.remove(&Need::RefundOne);
-        one.needs.insert(Need::Person);
+        judged.at_most(Confidence::Medium);
+        judged.needs.remove(&Need::RefundOne);
+        judged.needs.insert(Need::Person);
     }
     let odd = odd
         .into_iter()
         .map(|what| format!("The evidence contradicts itself: {what}."));
-    one.because.splice(0..0, odd);
-    if one.verdict == Verdict::ChargedOnce
+    judged.because.splice(0..0, odd);
+    if judged.verdict == Verdict::ChargedOnce
         && let [charge] = standing.as_slice()
         && let Some(what) = contradictions::other_amount(charge)
     {
-        one.because.insert(0, what);
-        one.needs.insert(Need::Person);
-        one.confidence = Confidence::Low;
+        judged.because.insert(0, what);
+        judged.needs.insert(Need::Person);
+        judged.confidence = Confidence::Low;
     }
-    doubts(books, purchase, &mut one);
-    findings::add(books, purchase, &mut one);
-    not_queried::weigh(books, purchase, &mut one);
-    other_method::weigh(purchase, &mut one);
-    unattributed::weigh(books, purchase, &mut one);
-    calibration::weigh(books, purchase, &mut one);
-    caveats::weigh(purchase, &mut one);
-    one
+    warnings(case_facts, purchase, &mut judged);
+    findings::add(case_facts, purchase, &mut judged);
+    not_queried::weigh(case_facts, purchase, &mut judged);
+    other_method::weigh(purchase, &mut judged);
+    unattributed::weigh(case_facts, purchase, &mut judged);
+    calibration::weigh(case_facts, purchase, &mut judged);
+    caveats::weigh(purchase, &mut judged);
+    judged
 }
 
 /// Adds each uncertainty about the purchase's charges once.
-fn doubts(books: &Books<'_>, purchase: &Purchase<'_>, one: &mut One) {
-    let doubts: BTreeSet<&str> = purchase
+fn warnings(case_facts: &CaseFacts<'_>, purchase: &Purchase<'_>, judged: &mut PurchaseVerdict) {
+    let warnings: BTreeSet<&str> = purchase
         .charges
         .iter()
-        .filter_map(|charge| charge.seen.doubt)
+        .filter_map(|charge| charge.seen.warning)
         .collect();
-    for doubt in doubts {
-        one.because
-            .push(format!("The verdict is not certain, because {doubt}."));
-        one.at_most(Confidence::Medium);
+    for warning in warnings {
+        judged
+            .because
+            .push(format!("The verdict is not certain, because {warning}."));
+        judged.at_most(Confidence::Medium);
     }
     let oldest = purchase
         .charges
         .iter()
         .filter_map(|charge| charge.seen.asked_at)
         .min();
-    if let (Some(asked), Some(now)) = (oldest, books.case.now)
+    if let (Some(asked), Some(now)) = (oldest, case_facts.case.now)
         && age(asked, now) > FRESH
     {
         // One of the charges may have been refunded since.
-        one.needs.remove(&Need::RefundOne);
-        one.because.push(format!(
+        judged.needs.remove(&Need::RefundOne);
+        judged.because.push(format!(
             "The last look-up was at {}. Look the payment up again to be sure.",
             clock(asked)
         ));
-        one.at_most(Confidence::Medium);
-        one.needs.insert(Need::Lookup);
+        judged.at_most(Confidence::Medium);
+        judged.needs.insert(Need::Lookup);
     }
 }
 
 /// Applies the recovery table's steps, which take precedence over what the rows suggest.
-fn recovery_steps(books: &Books<'_>, purchase: &Purchase<'_>, one: &mut One) {
+fn recovery_steps(
+    case_facts: &CaseFacts<'_>,
+    purchase: &Purchase<'_>,
+    judged: &mut PurchaseVerdict,
+) {
     let is_paid = purchase.standing().next().is_some();
     // If the purchase is paid, an abandoned attempt only has to be cancelled. That is reported
     // separately and does not delay the answer.
     let steps: Vec<_> = purchase
-        .steps(books.case)
+        .steps(case_facts.case)
         .filter(|step| !(is_paid && step.attempt == Some(AttemptState::Payable)))
         .collect();
     if steps.iter().any(|step| step.next.is_some()) {
         for need in [Need::Lookup, Need::Time, Need::Recovery] {
-            one.needs.remove(&need);
+            judged.needs.remove(&need);
         }
     }
     for step in &steps {
@@ -227,18 +235,18 @@ fn recovery_steps(books: &Books<'_>, purchase: &Purchase<'_>, one: &mut One) {
             Some(super::Next::Lookup) => Need::Lookup,
             Some(super::Next::Wait) => Need::Time,
             Some(super::Next::Resume) => Need::Recovery,
-            Some(super::Next::HandOver | super::Next::RefundOne) => Need::Person,
+            Some(super::Next::Escalate | super::Next::RefundOne) => Need::Person,
             Some(super::Next::TellCustomer) | None => continue,
         };
-        one.needs.insert(need);
+        judged.needs.insert(need);
         // A worker is running or a look-up is needed, so the state may change at any moment.
         if matches!(need, Need::Lookup | Need::Time) {
-            one.at_most(Confidence::Medium);
+            judged.at_most(Confidence::Medium);
         }
         if let Some(why) = &step.why {
             let is_ahead =
-                |at: &_| need == Need::Time && books.case.now.is_some_and(|now| *at > now);
-            one.because.push(match step.look_again.filter(is_ahead) {
+                |at: &_| need == Need::Time && case_facts.case.now.is_some_and(|now| *at > now);
+            judged.because.push(match step.look_again.filter(is_ahead) {
                 Some(at) if !why.contains(&clock(at)) => {
                     format!("{why} Check again at {}.", clock(at))
                 }
@@ -251,20 +259,21 @@ fn recovery_steps(books: &Books<'_>, purchase: &Purchase<'_>, one: &mut One) {
         .iter()
         .filter(|step| step.not_charged == Some(false) && step.unknown_id.is_none())
         .max_by_key(|step| step.look_again);
-    if let (Some(step), true) = (open, one.verdict == Verdict::NotCharged) {
-        one.verdict = Verdict::NotKnown;
-        one.at_most(Confidence::Medium);
+    if let (Some(step), true) = (open, judged.verdict == Verdict::NotCharged) {
+        judged.verdict = Verdict::NotKnown;
+        judged.at_most(Confidence::Medium);
         let waits = step
             .look_again
-            .zip(books.case.now)
+            .zip(case_facts.case.now)
             .is_some_and(|(again, now)| again > now);
-        one.needs
+        judged
+            .needs
             .insert(if waits { Need::Time } else { Need::Lookup });
         let until = step
             .look_again
             .map(|again| format!(" before {}", clock(again)))
             .unwrap_or_default();
-        one.because.push(format!(
+        judged.because.push(format!(
             "The provider found no charge, but that is not proof{until}, because one may \
              still appear."
         ));
@@ -272,13 +281,13 @@ fn recovery_steps(books: &Books<'_>, purchase: &Purchase<'_>, one: &mut One) {
 }
 
 /// Adds the next steps for refunds in progress, disputes and chargebacks, whatever the verdict.
-fn more_ends_than_paid(purchase: &Purchase<'_>, one: &mut One) {
+fn add_refund_and_dispute_needs(purchase: &Purchase<'_>, judged: &mut PurchaseVerdict) {
     for charge in &purchase.charges {
         match charge.seen.state {
-            ChargeState::Refunding => one.needs.insert(Need::RefundOnItsWay),
-            ChargeState::Disputed | ChargeState::ChargedBack => one.needs.insert(Need::Disputed),
+            ChargeState::Refunding => judged.needs.insert(Need::RefundOnItsWay),
+            ChargeState::Disputed | ChargeState::ChargedBack => judged.needs.insert(Need::Disputed),
             ChargeState::Taken
-            | ChargeState::GivenBack
+            | ChargeState::Refunded
             | ChargeState::Held
             | ChargeState::Open
             | ChargeState::Refused => false,
@@ -286,7 +295,7 @@ fn more_ends_than_paid(purchase: &Purchase<'_>, one: &mut One) {
     }
 }
 
-fn none(books: &Books<'_>, purchase: &Purchase<'_>) -> One {
+fn judge_no_charge(case_facts: &CaseFacts<'_>, purchase: &Purchase<'_>) -> PurchaseVerdict {
     let has = |state| {
         purchase
             .charges
@@ -296,44 +305,44 @@ fn none(books: &Books<'_>, purchase: &Purchase<'_>) -> One {
     let open = purchase.open().next().is_some() || purchase.processing().next().is_some();
     let is_paid_by_a_hold = purchase.charges.iter().any(|charge| {
         charge.seen.state == ChargeState::Held
-            && findings::paid_without_money(books, charge).is_some()
+            && findings::paid_without_money(case_facts, charge).is_some()
     });
     let may_be_captured =
         is_paid_by_a_hold || (has(ChargeState::Held) && purchase.open().next().is_some());
-    if may_be_captured || (has(ChargeState::Open) && (open || !is_over(books, purchase))) {
-        return One::new(Verdict::InDoubt, certain(books), [Need::Time]);
+    if may_be_captured || (has(ChargeState::Open) && (open || !is_over(case_facts, purchase))) {
+        return PurchaseVerdict::new(Verdict::InDoubt, certain(case_facts), [Need::Time]);
     }
-    if open && purchase.at_work(books.case.now) {
-        return One::new(Verdict::InDoubt, Confidence::Medium, [Need::Time]);
+    if open && purchase.at_work(case_facts.case.now) {
+        return PurchaseVerdict::new(Verdict::InDoubt, Confidence::Medium, [Need::Time]);
     }
-    let given_back = purchase
+    let refunded = purchase
         .charges
         .iter()
-        .find(|charge| charge.seen.state == ChargeState::GivenBack);
-    if let Some(charge) = given_back.filter(|_| books.case.charges.is_some()) {
-        let mut one = One::new(Verdict::NotCharged, certain(books), []);
+        .find(|charge| charge.seen.state == ChargeState::Refunded);
+    if let Some(charge) = refunded.filter(|_| case_facts.case.charges.is_some()) {
+        let mut judged = PurchaseVerdict::new(Verdict::NotCharged, certain(case_facts), []);
         // Our database knows about a refund only through the lines of a loaded report.
         let paid = purchase
             .payments
             .iter()
             .any(|row| row.status == Some(PaymentStatus::Succeeded));
-        let known = books
+        let known = case_facts
             .case
             .settlements
             .iter()
             .flatten()
             .any(|line| line.kind.as_deref() == Some("refund"));
         if open || (paid && !known) {
-            one.because = labels::rows(purchase);
-            one.because.push(format!(
+            judged.because = labels::rows(purchase);
+            judged.because.push(format!(
                 "Charge {} was refunded, but our database does not show that. Someone has to \
                  decide what happens to the order.",
                 charge.seen.name
             ));
-            one.needs.insert(Need::Person);
-            one.at_most(Confidence::Medium);
+            judged.needs.insert(Need::Person);
+            judged.at_most(Confidence::Medium);
         }
-        return one;
+        return judged;
     }
     if open {
         // Every charge was declined, and only our database is out of date.
@@ -344,37 +353,37 @@ fn none(books: &Books<'_>, purchase: &Purchase<'_>) -> One {
         } else {
             Need::Lookup
         };
-        return One::new(Verdict::InDoubt, Confidence::Medium, [need]);
+        return PurchaseVerdict::new(Verdict::InDoubt, Confidence::Medium, [need]);
     }
     if let Some((payment, charge)) = purchase.claims.first() {
-        return shared(books, purchase, payment, charge);
+        return shared(case_facts, purchase, payment, charge);
     }
     if purchase.charges.is_empty() && purchase.may_be_lost() {
         let why = "The service received a request for this purchase, but our database has no \
              payment and no record for it.";
-        return One::not_known(why.to_owned());
+        return PurchaseVerdict::not_known(why.to_owned());
     }
-    if books.case.charges.is_none() {
-        return One::new(Verdict::NotKnown, Confidence::Medium, [Need::Lookup]);
+    if case_facts.case.charges.is_none() {
+        return PurchaseVerdict::new(Verdict::NotKnown, Confidence::Medium, [Need::Lookup]);
     }
-    One::new(Verdict::NotCharged, certain(books), [])
+    PurchaseVerdict::new(Verdict::NotCharged, certain(case_facts), [])
 }
 
 /// Whether the purchase has ended although the provider would still accept a payment: it was declined and our row
 /// says failed, its debit bounced, or it was paid otherwise and refunded.
-fn is_over(books: &Books<'_>, purchase: &Purchase<'_>) -> bool {
+fn is_over(case_facts: &CaseFacts<'_>, purchase: &Purchase<'_>) -> bool {
     let mut open = purchase
         .charges
         .iter()
         .filter(|charge| charge.seen.state == ChargeState::Open);
     let attempts = || purchase.attempts.values().copied();
     let has_bounced = |charge: &Placed<'_>| {
-        charge.seen.is_declined() && findings::paid_without_money(books, charge).is_some()
+        charge.seen.is_declined() && findings::paid_without_money(case_facts, charge).is_some()
     };
     let has_ended = attempts().any(|attempt| attempt == AttemptState::Over)
         || purchase.charges.iter().any(has_bounced)
         || purchase.payments.iter().any(|row| row.is_refunded());
-    books.case.calibration.is_some()
+    case_facts.case.calibration.is_some()
         && has_ended
         && open.all(|charge| charge.seen.awaits_customer())
         && attempts().all(|attempt| attempt != AttemptState::Payable)
@@ -382,8 +391,13 @@ fn is_over(books: &Books<'_>, purchase: &Purchase<'_>) -> bool {
 
 /// Handles a payment that stores another order's charge. If the customer is the same, that charge
 /// paid both orders. Otherwise the verdict is not known.
-fn shared(books: &Books<'_>, purchase: &Purchase<'_>, payment: &PaymentRow, charge: &str) -> One {
-    let owner = books
+fn shared(
+    case_facts: &CaseFacts<'_>,
+    purchase: &Purchase<'_>,
+    payment: &PaymentRow,
+    charge: &str,
+) -> PurchaseVerdict {
+    let owner = case_facts
         .purchases
         .iter()
         .find(|other| other.charge(charge).is_some());
@@ -401,24 +415,28 @@ fn shared(books: &Books<'_>, purchase: &Purchase<'_>, payment: &PaymentRow, char
         purchase.name
     );
     match customer {
-        Some(_) => One {
+        Some(_) => PurchaseVerdict {
             because: vec![why],
-            ..One::new(Verdict::ChargedOnce, Confidence::Medium, [Need::Person])
+            ..PurchaseVerdict::new(Verdict::ChargedOnce, Confidence::Medium, [Need::Person])
         },
-        None => One::not_known(why),
+        None => PurchaseVerdict::not_known(why),
     }
 }
 
-fn single(books: &Books<'_>, purchase: &Purchase<'_>, charge: &Placed<'_>) -> One {
-    if let Some(one) = may_become_two(books, purchase, charge) {
-        return one;
+fn single(
+    case_facts: &CaseFacts<'_>,
+    purchase: &Purchase<'_>,
+    charge: &Placed<'_>,
+) -> PurchaseVerdict {
+    if let Some(judged) = judge_latent_double(case_facts, purchase, charge) {
+        return judged;
     }
     // Our database alone cannot rule out a second charge.
-    if books.case.charges.is_none() && charge.seen.source == Source::Books {
-        return One::new(Verdict::NotKnown, Confidence::Medium, [Need::Lookup]);
+    if case_facts.case.charges.is_none() && charge.seen.source == Source::Database {
+        return PurchaseVerdict::new(Verdict::NotKnown, Confidence::Medium, [Need::Lookup]);
     }
     let status = charge.payment.map(|row| row.status.as_ref());
-    let recorded = match (&books.case.payments, status) {
+    let recorded = match (&case_facts.case.payments, status) {
         (None, _) | (_, Some(Some(PaymentStatus::Succeeded))) => true,
         _ if charge.payment.is_some_and(PaymentRow::is_refunded) => true,
         (Some(_), _) => purchase
@@ -427,16 +445,20 @@ fn single(books: &Books<'_>, purchase: &Purchase<'_>, charge: &Placed<'_>) -> On
             .any(|row| row.status == Some(PaymentStatus::Succeeded) && row.provider_ref.is_none()),
     };
     if !recorded {
-        let mut one = not_recorded(books, charge, status.flatten());
-        if note::timed_out(books, purchase) {
-            one.at_most(Confidence::Medium);
+        let mut judged = not_recorded(case_facts, charge, status.flatten());
+        if note::timed_out(case_facts, purchase) {
+            judged.at_most(Confidence::Medium);
         }
-        return one;
+        return judged;
     }
-    let mut one = One::new(Verdict::ChargedOnce, surely(books, charge), []);
-    one.note = note::find(books, purchase);
-    if note::timed_out(books, purchase) {
-        one.at_most(Confidence::Medium);
+    let mut judged = PurchaseVerdict::new(
+        Verdict::ChargedOnce,
+        confidence_in_charge(case_facts, charge),
+        [],
+    );
+    judged.note = note::find(case_facts, purchase);
+    if note::timed_out(case_facts, purchase) {
+        judged.at_most(Confidence::Medium);
         // A late charge would still appear.
         let row = purchase
             .payments
@@ -444,27 +466,31 @@ fn single(books: &Books<'_>, purchase: &Purchase<'_>, charge: &Placed<'_>) -> On
             .filter_map(|row| row.updated_at)
             .max();
         if row
-            .zip(books.case.now)
+            .zip(case_facts.case.now)
             .is_some_and(|(at, now)| age(at, now) <= FRESH)
         {
-            one.needs.insert(Need::Lookup);
+            judged.needs.insert(Need::Lookup);
         }
-        one.because = labels::rows(purchase);
-        one.because.push(
+        judged.because = labels::rows(purchase);
+        judged.because.push(
             "Another attempt was marked failed after a timeout. The provider lists no charge \
              for it."
                 .to_owned(),
         );
     }
-    one
+    judged
 }
 
 /// Returns a verdict if one charge succeeded and another attempt has no known outcome.
-fn may_become_two(books: &Books<'_>, purchase: &Purchase<'_>, charge: &Placed<'_>) -> Option<One> {
+fn judge_latent_double(
+    case_facts: &CaseFacts<'_>,
+    purchase: &Purchase<'_>,
+    charge: &Placed<'_>,
+) -> Option<PurchaseVerdict> {
     // At the provider, a checkout that the customer abandoned stays open indefinitely.
     let is_abandoned = |other: &Placed<'_>| {
-        let times = other.seen.at.zip(books.case.now);
-        books.case.calibration.is_some()
+        let times = other.seen.at.zip(case_facts.case.now);
+        case_facts.case.calibration.is_some()
             && other.seen.awaits_customer()
             && (other.seen.is_declined()
                 || times.is_some_and(|(at, now)| age(at, now) > IN_CHECKOUT))
@@ -477,7 +503,7 @@ fn may_become_two(books: &Books<'_>, purchase: &Purchase<'_>, charge: &Placed<'_
                 is_abandoned(placed)
                     || matches!(
                         placed.seen.state,
-                        ChargeState::Refused | ChargeState::GivenBack | ChargeState::ChargedBack
+                        ChargeState::Refused | ChargeState::Refunded | ChargeState::ChargedBack
                     )
             })
     };
@@ -500,20 +526,26 @@ fn may_become_two(books: &Books<'_>, purchase: &Purchase<'_>, charge: &Placed<'_
     });
     (others || pending || stuck).then(|| {
         let need = if pending { Need::Time } else { Need::Lookup };
-        let mut one = One::new(Verdict::LatentDouble, Confidence::Medium, [need]);
-        one.story = Some(format!(
+        let mut judged = PurchaseVerdict::new(Verdict::LatentDouble, Confidence::Medium, [need]);
+        judged.story = Some(format!(
             "{} was paid once, and another attempt has no known outcome. If that attempt \
              succeeded, this is a double charge.",
             upper(&purchase.name)
         ));
-        one
+        judged
     })
 }
 
 /// Returns the verdict for a charge that our database does not record.
-fn not_recorded(books: &Books<'_>, charge: &Placed<'_>, status: Option<&PaymentStatus>) -> One {
+fn not_recorded(
+    case_facts: &CaseFacts<'_>,
+    charge: &Placed<'_>,
+    status: Option<&PaymentStatus>,
+) -> PurchaseVerdict {
     let need = match status {
-        _ if charge.seen.source != Source::Provider && books.case.charges.is_some() => Need::Lookup,
+        _ if charge.seen.source != Source::Provider && case_facts.case.charges.is_some() => {
+            Need::Lookup
+        }
         Some(PaymentStatus::Created | PaymentStatus::Pending | PaymentStatus::Unknown) => {
             Need::Recovery
         }
@@ -521,34 +553,42 @@ fn not_recorded(books: &Books<'_>, charge: &Placed<'_>, status: Option<&PaymentS
         Some(PaymentStatus::Succeeded | PaymentStatus::Failed | PaymentStatus::Unrecognised(_))
         | None => Need::Person,
     };
-    let mut one = One::new(Verdict::PaidNotRecorded, surely(books, charge), [need]);
-    let said = status.map_or_else(|| "nothing about it".to_owned(), ToString::to_string);
+    let mut judged = PurchaseVerdict::new(
+        Verdict::PaidNotRecorded,
+        confidence_in_charge(case_facts, charge),
+        [need],
+    );
+    let message = status.map_or_else(|| "nothing about it".to_owned(), ToString::to_string);
     let (name, at) = (&charge.seen.name, cause::at(charge.seen.at));
-    one.story = Some(format!(
+    judged.story = Some(format!(
         "The provider charged the customer once ({name}, at {at}), but our database says \
-         {said}."
+         {message}."
     ));
     if let Some(what) = contradictions::other_amount(charge) {
-        one.because.push(what);
-        one.needs = BTreeSet::from([Need::Person]);
-        one.at_most(Confidence::Medium);
+        judged.because.push(what);
+        judged.needs = BTreeSet::from([Need::Person]);
+        judged.at_most(Confidence::Medium);
     }
-    one
+    judged
 }
 
-fn several(books: &Books<'_>, purchase: &Purchase<'_>, standing: &[&Placed<'_>]) -> One {
+fn judge_several_charges(
+    case_facts: &CaseFacts<'_>,
+    purchase: &Purchase<'_>,
+    standing: &[&Placed<'_>],
+) -> PurchaseVerdict {
     let mut because = labels::rows(purchase);
-    match relation(books, purchase, standing) {
+    match relation(case_facts, purchase, standing) {
         Relation::Parts(price) => {
             because.push(format!(
                 "Together the charges do not exceed the price of {price}, so it was paid in \
                  parts."
             ));
-            let note = note::find(books, purchase);
-            One {
+            let note = note::find(case_facts, purchase);
+            PurchaseVerdict {
                 note,
                 because,
-                ..One::new(Verdict::ChargedOnce, Confidence::Medium, [])
+                ..PurchaseVerdict::new(Verdict::ChargedOnce, Confidence::Medium, [])
             }
         }
         Relation::NotKnown(decides) => {
@@ -559,73 +599,77 @@ fn several(books: &Books<'_>, purchase: &Purchase<'_>, standing: &[&Placed<'_>])
                  check {decides}."
                 ),
             );
-            One {
+            PurchaseVerdict {
                 because,
-                ..One::new(Verdict::NotKnown, Confidence::Low, [Need::Person])
+                ..PurchaseVerdict::new(Verdict::NotKnown, Confidence::Low, [Need::Person])
             }
         }
         Relation::Separate(why) => {
             because.insert(0, format!("{why}, so each charge is a separate purchase."));
-            One {
+            PurchaseVerdict {
                 because,
-                ..One::new(Verdict::TwoOrders, Confidence::Medium, [])
+                ..PurchaseVerdict::new(Verdict::TwoOrders, Confidence::Medium, [])
             }
         }
-        Relation::Same(proof) => twice(books, purchase, standing, proof),
+        Relation::Same(proof) => twice(case_facts, purchase, standing, proof),
     }
 }
 
 fn twice(
-    books: &Books<'_>,
+    case_facts: &CaseFacts<'_>,
     purchase: &Purchase<'_>,
     standing: &[&Placed<'_>],
     proof: Proof,
-) -> One {
-    let mut one = One::new(Verdict::ChargedTwice, certain(books), [Need::RefundOne]);
+) -> PurchaseVerdict {
+    let mut judged = PurchaseVerdict::new(
+        Verdict::ChargedTwice,
+        certain(case_facts),
+        [Need::RefundOne],
+    );
     if proof == Proof::Likely {
-        one.because = labels::rows(purchase);
-        one.because.push(
+        judged.because = labels::rows(purchase);
+        judged.because.push(
             "Equal amounts on one order do not prove a double charge. Check the order's \
              total."
                 .to_owned(),
         );
-        one.at_most(Confidence::Medium);
+        judged.at_most(Confidence::Medium);
     }
     // The provider has to confirm the charges before anything is refunded.
     if standing
         .iter()
         .any(|charge| charge.seen.source != Source::Provider)
     {
-        one.at_most(Confidence::Medium);
-        one.needs = BTreeSet::from([Need::Lookup]);
+        judged.at_most(Confidence::Medium);
+        judged.needs = BTreeSet::from([Need::Lookup]);
     }
     let (cause, story) = cause::find(&Twice {
-        books,
+        case_facts,
         purchase,
         standing: standing.to_vec(),
     });
     // Charges that a calibrated look-up tied to the order by id are a double charge, whatever caused it.
-    if cause == Cause::Unknown && books.case.calibration.is_none() {
-        one.at_most(Confidence::Medium);
+    if cause == Cause::Unknown && case_facts.case.calibration.is_none() {
+        judged.at_most(Confidence::Medium);
     }
-    one.cause = Some(cause);
-    one.story = story;
-    one
+    judged.cause = Some(cause);
+    judged.story = story;
+    judged
 }
 
 /// Returns the confidence that the sources allow, or medium if the provider does not list the
 /// charge.
-fn surely(books: &Books<'_>, charge: &Placed<'_>) -> Confidence {
+fn confidence_in_charge(case_facts: &CaseFacts<'_>, charge: &Placed<'_>) -> Confidence {
     if charge.seen.source == Source::Provider {
-        certain(books)
+        certain(case_facts)
     } else {
         Confidence::Medium
     }
 }
 
 /// Returns high confidence if both our database and the provider were read.
-fn certain(books: &Books<'_>) -> Confidence {
-    if books.case.charges.is_some() && books.case.payments.is_some() {
+fn certain(case_facts: &CaseFacts<'_>) -> Confidence {
+    if case_facts.case.charges.is_some() && case_facts.case.payments.is_some() {
         Confidence::High
     } else {
         Confidence::Medium

@@ -2,19 +2,19 @@
 
 use std::collections::BTreeSet;
 
-use super::books::{Books, Placed, Purchase};
+use super::case_facts::{CaseFacts, Placed, Purchase};
 use super::charge_state::ChargeState;
 use super::findings;
 use payments::money::Money as Amount;
 use payments::payment::PaymentStatus;
 
 /// Returns the contradictions that affect a purchase.
-pub(super) fn find(books: &Books<'_>, purchase: &Purchase<'_>) -> Vec<String> {
+pub(super) fn find(case_facts: &CaseFacts<'_>, purchase: &Purchase<'_>) -> Vec<String> {
     let paid = purchase
         .payments
         .iter()
         .filter(|row| row.status == Some(PaymentStatus::Succeeded));
-    let mut all = said_of(books, purchase);
+    let mut all = contradictions_of(case_facts, purchase);
     if purchase.standing().next().is_some() {
         for (row, of) in purchase
             .claims
@@ -33,8 +33,8 @@ pub(super) fn find(books: &Books<'_>, purchase: &Purchase<'_>) -> Vec<String> {
         let Some(of) = &row.provider_ref else {
             continue;
         };
-        match purchase.charge(books.names.main(of.as_str())) {
-            None if books.case.charges.is_some()
+        match purchase.charge(case_facts.names.main(of.as_str())) {
+            None if case_facts.case.charges.is_some()
                 && purchase
                     .claims
                     .iter()
@@ -46,13 +46,13 @@ pub(super) fn find(books: &Books<'_>, purchase: &Purchase<'_>) -> Vec<String> {
                 ));
             }
             Some(charge) if charge.is_authorisation => {}
-            Some(charge) if findings::paid_without_money(books, charge).is_some() => {}
+            Some(charge) if findings::paid_without_money(case_facts, charge).is_some() => {}
             Some(charge) => match charge.seen.state {
                 ChargeState::Taken
                 | ChargeState::Refunding
                 | ChargeState::Disputed
                 | ChargeState::ChargedBack
-                | ChargeState::GivenBack => {}
+                | ChargeState::Refunded => {}
                 ChargeState::Held => all.push(format!(
                     "payment {id} is marked as paid, but charge {of} is only an \
                      authorisation hold"
@@ -71,8 +71,8 @@ pub(super) fn find(books: &Books<'_>, purchase: &Purchase<'_>) -> Vec<String> {
 }
 
 /// Returns the contradictions between rows that affect this purchase's charges or payments.
-fn said_of(books: &Books<'_>, purchase: &Purchase<'_>) -> Vec<String> {
-    if books.contradictions.is_empty() {
+fn contradictions_of(case_facts: &CaseFacts<'_>, purchase: &Purchase<'_>) -> Vec<String> {
+    if case_facts.contradictions.is_empty() {
         return Vec::new();
     }
     let ids: BTreeSet<&str> = purchase
@@ -81,7 +81,7 @@ fn said_of(books: &Books<'_>, purchase: &Purchase<'_>) -> Vec<String> {
         .filter_map(|row| row.id.as_ref().map(payments::ids::PaymentId::as_str))
         .collect();
     let touches = |about: &str| purchase.charge(about).is_some() || ids.contains(about);
-    let all = books
+    let all = case_facts
         .contradictions
         .iter()
         .filter(|one| one.about.as_deref().is_none_or(touches));
@@ -98,7 +98,7 @@ pub(super) fn other_amount(charge: &Placed<'_>) -> Option<String> {
         .filter_map(|amount| crate::case::money(amount, row.currency.as_ref()));
     let theirs: Vec<Amount> = theirs.collect();
     (!theirs.is_empty() && !theirs.contains(&ours)).then(|| {
-        let said = theirs.first().map(ToString::to_string).unwrap_or_default();
-        format!("The amounts differ: our database says {ours}, and the provider says {said}.")
+        let message = theirs.first().map(ToString::to_string).unwrap_or_default();
+        format!("The amounts differ: our database says {ours}, and the provider says {message}.")
     })
 }

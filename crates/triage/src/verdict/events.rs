@@ -1,12 +1,12 @@
 //! Applies the provider's events to a charge, unless a later look-up already covers them.
 
-use super::charge_state::{ChargeState, Seen, Source};
+use super::charge_state::{ChargeState, MergedCharge, Source};
 use crate::case::Webhook;
-use payments::evidence::told::{Says, says};
+use payments::evidence::reported::{Says, says};
 use payments::time::clock;
 
 /// Applies the events of a charge, earliest first. Returns a contradiction, if there is one.
-pub(super) fn apply(seen: &mut Seen<'_>, events: &[&Webhook]) -> Option<String> {
+pub(super) fn apply(seen: &mut MergedCharge<'_>, events: &[&Webhook]) -> Option<String> {
     let mut odd = None;
     let (state, source) = (seen.state, seen.source);
     for event in events {
@@ -67,7 +67,7 @@ pub(super) fn apply(seen: &mut Seen<'_>, events: &[&Webhook]) -> Option<String> 
             ) => continue,
         };
         seen.state = next;
-        seen.source = Source::Told;
+        seen.source = Source::Reported;
     }
     // After a won dispute or a failed refund, the look-up's result is valid again.
     if seen.state == state && odd.is_none() {
@@ -76,7 +76,7 @@ pub(super) fn apply(seen: &mut Seen<'_>, events: &[&Webhook]) -> Option<String> 
     odd
 }
 
-fn contradicts(seen: &Seen<'_>, event: &Webhook) -> String {
+fn contradicts(seen: &MergedCharge<'_>, event: &Webhook) -> String {
     let (name, kind) = (&seen.name, event.kind.as_deref().unwrap_or("event"));
     let at = event.at.map_or_else(
         || "at an unknown time".to_owned(),

@@ -1,10 +1,10 @@
 //! States plainly where a payment row differs from what the provider says, and what else became of a charge.
 
 use super::Verdict;
-use super::books::{Books, Placed, Purchase};
+use super::case_facts::{CaseFacts, Placed, Purchase};
 use super::cause::at;
 use super::charge_state::{ChargeState, Source};
-use super::conclude::One;
+use super::conclude::PurchaseVerdict;
 use super::next::Need;
 use crate::case::{Charge, PaymentRow, money};
 use payments::evidence::{DisputeState, Refund, RefundState};
@@ -16,46 +16,50 @@ const REPEATED_WITHIN: Seconds = Seconds(600);
 
 /// Whether a calibrated look-up saw the charge after the row last changed. The provider's state
 /// then takes precedence, and a row that differs is a finding and not a contradiction.
-pub(super) fn overrules(books: &Books<'_>, charge: &Placed<'_>, row: &PaymentRow) -> bool {
+pub(super) fn overrules(case_facts: &CaseFacts<'_>, charge: &Placed<'_>, row: &PaymentRow) -> bool {
     let changed_at = row.updated_at.or(row.created_at);
-    books.case.calibration.is_some()
+    case_facts.case.calibration.is_some()
         && charge.seen.source == Source::Provider
         && (charge.seen.asked_at.zip(changed_at)).is_none_or(|(asked, changed)| asked >= changed)
 }
 
 /// The payment row of a charge, if that row says paid although the charge has taken no money.
 pub(super) fn paid_without_money<'a>(
-    books: &Books<'_>,
+    case_facts: &CaseFacts<'_>,
     charge: &Placed<'a>,
 ) -> Option<&'a PaymentRow> {
     charge.payment.filter(|row| {
         row.status == Some(PaymentStatus::Succeeded)
             && !charge.seen.state.was_taken()
             && !charge.is_authorisation
-            && overrules(books, charge, row)
+            && overrules(case_facts, charge, row)
     })
 }
 
-pub(super) fn add(books: &Books<'_>, purchase: &Purchase<'_>, one: &mut One) {
+pub(super) fn add(
+    case_facts: &CaseFacts<'_>,
+    purchase: &Purchase<'_>,
+    judged: &mut PurchaseVerdict,
+) {
     for charge in &purchase.charges {
-        if let Some(row) = paid_without_money(books, charge) {
-            add_unpaid_row(charge, row, one);
-        } else if books.case.calibration.is_some() && charge.seen.awaits_customer() {
-            let place = if one.verdict == Verdict::InDoubt {
+        if let Some(row) = paid_without_money(case_facts, charge) {
+            add_unpaid_row(charge, row, judged);
+        } else if case_facts.case.calibration.is_some() && charge.seen.awaits_customer() {
+            let place = if judged.verdict == Verdict::InDoubt {
                 0
             } else {
-                one.because.len()
+                judged.because.len()
             };
-            one.because.insert(place, payable(charge));
+            judged.because.insert(place, payable(charge));
         }
-        add_refunded_row(charge, one);
+        add_refunded_row(charge, judged);
         if let Some(row) = charge.seen.charge {
-            add_details(charge, row, one);
+            add_details(charge, row, judged);
         }
     }
 }
 
-fn add_unpaid_row(charge: &Placed<'_>, row: &PaymentRow, one: &mut One) {
+fn add_unpaid_row(charge: &Placed<'_>, row: &PaymentRow, judged: &mut PurchaseVerdict) {
     let name = &charge.seen.name;
     let reason = charge.seen.decline_reason().map(|why| format!(" ({why})"));
     let reason = reason.unwrap_or_default();
@@ -83,8 +87,8 @@ fn add_unpaid_row(charge: &Placed<'_>, row: &PaymentRow, one: &mut One) {
         "Our database says that payment {} is paid, but {finding}.",
         row.name()
     );
-    one.because.insert(0, sentence);
-    one.needs.insert(need);
+    judged.because.insert(0, sentence);
+    judged.needs.insert(need);
 }
 
 fn payable(charge: &Placed<'_>) -> String {
@@ -99,7 +103,7 @@ fn payable(charge: &Placed<'_>) -> String {
 }
 
 /// Reports a payment that is marked as refunded although its charge has no refund.
-fn add_refunded_row(charge: &Placed<'_>, one: &mut One) {
+fn add_refunded_row(charge: &Placed<'_>, judged: &mut PurchaseVerdict) {
     let seen = &charge.seen;
     let has_all = seen.state == ChargeState::Taken && seen.returned == 0;
     if let Some(row) = charge.payment.filter(|row| row.is_refunded() && has_all) {
@@ -108,25 +112,25 @@ fn add_refunded_row(charge: &Placed<'_>, one: &mut One) {
             row.name(),
             seen.name
         );
-        one.because.insert(0, sentence);
-        one.needs.insert(Need::Person);
+        judged.because.insert(0, sentence);
+        judged.needs.insert(Need::Person);
     }
 }
 
-fn add_details(charge: &Placed<'_>, row: &Charge, one: &mut One) {
+fn add_details(charge: &Placed<'_>, row: &Charge, judged: &mut PurchaseVerdict) {
     let name = &charge.seen.name;
     if let (ChargeState::Held, Some(expiry)) = (charge.seen.state, row.hold_expires_at) {
-        one.because.push(format!(
+        judged.because.push(format!(
             "The authorisation hold {name} expires at {}. After that it cannot be captured.",
             stamp(expiry)
         ));
     }
     if row.dispute == Some(DisputeState::Won) {
-        one.because.push(format!(
+        judged.because.push(format!(
             "The customer disputed {name}, and the dispute was won, so we keep the money."
         ));
     }
-    one.because.extend(
+    judged.because.extend(
         row.refunds
             .iter()
             .map(|refund| describe_refund(name, row, refund)),
@@ -137,13 +141,13 @@ fn add_details(charge: &Placed<'_>, row: &Charge, one: &mut One) {
         .partition(|refund| refund.state == RefundState::Failed);
     let was_made_again = |failed: &&Refund| made.iter().any(|other| other.amount == failed.amount);
     if charge.seen.state.stands() && !failed.iter().all(was_made_again) {
-        one.needs.insert(Need::Person);
+        judged.needs.insert(Need::Person);
     }
     if has_repeated_refund(&made) {
-        one.because.push(format!(
+        judged.because.push(format!(
             "{name} has two refunds of the same amount within minutes. One refund may have been sent twice."
         ));
-        one.needs.insert(Need::Person);
+        judged.needs.insert(Need::Person);
     }
 }
 

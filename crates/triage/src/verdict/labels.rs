@@ -1,6 +1,6 @@
 //! Sentences that describe the rows of a purchase.
 
-use super::books::{Placed, Purchase};
+use super::case_facts::{Placed, Purchase};
 use super::cause::at;
 use super::charge_state::{ChargeState, Source};
 use crate::case::{PaymentRow, money};
@@ -35,7 +35,7 @@ pub(super) fn charge(one: &Placed<'_>) -> String {
         ChargeState::Refunding => "was captured, and a refund is in progress",
         ChargeState::Disputed => "was captured, and the customer has disputed it with the bank",
         ChargeState::ChargedBack => "was captured and then charged back by the bank",
-        ChargeState::GivenBack => "was captured and refunded",
+        ChargeState::Refunded => "was captured and refunded",
         ChargeState::Held => "is an authorisation hold that was not captured",
         ChargeState::Open if seen.awaits_customer() => {
             "is not paid and is waiting for the customer"
@@ -45,8 +45,8 @@ pub(super) fn charge(one: &Placed<'_>) -> String {
     };
     let says = match seen.source {
         Source::Provider => "the provider",
-        Source::Told => "the provider's report or event",
-        Source::Books => "our database only",
+        Source::Reported => "the provider's report or event",
+        Source::Database => "our database only",
     };
     let belongs = one
         .payment

@@ -3,7 +3,7 @@
 
 use std::collections::{BTreeSet, HashMap};
 
-use super::books::Books;
+use super::case_facts::CaseFacts;
 use super::cause::at;
 use crate::case::Request;
 use payments::ids::{Key, PaymentId, Scope};
@@ -16,11 +16,11 @@ struct Users<'a> {
 }
 
 /// The first leak across scopes, in one sentence.
-pub(super) fn find(books: &Books<'_>) -> Option<String> {
-    let mut requests: Vec<&Request> = books.case.requests.iter().flatten().collect();
+pub(super) fn find(case_facts: &CaseFacts<'_>) -> Option<String> {
+    let mut requests: Vec<&Request> = case_facts.case.requests.iter().flatten().collect();
     requests.sort_by_key(|request| (request.at, &request.scope, &request.key));
-    let users = Users::find(books);
-    let sources = books.case.records.is_some() || books.case.payments.is_some();
+    let users = Users::find(case_facts);
+    let sources = case_facts.case.records.is_some() || case_facts.case.payments.is_some();
     requests.into_iter().find_map(|request| {
         let scope = request.scope.as_ref()?;
         let from = users
@@ -42,8 +42,8 @@ pub(super) fn find(books: &Books<'_>) -> Option<String> {
 }
 
 impl<'a> Users<'a> {
-    fn find(books: &Books<'a>) -> Self {
-        let case = books.case;
+    fn find(case_facts: &CaseFacts<'a>) -> Self {
+        let case = case_facts.case;
         let mut users = Self {
             payments: HashMap::new(),
             stored: HashMap::new(),

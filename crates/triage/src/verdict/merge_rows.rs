@@ -6,7 +6,7 @@
 use std::collections::BTreeSet;
 
 use super::super::case::Charge;
-use super::charge_state::{ChargeState, Contradiction, Seen, Source};
+use super::charge_state::{ChargeState, Contradiction, MergedCharge, Source};
 use payments::evidence::Class;
 
 /// Returns the state of a charge from its class and its captured and refunded amounts.
@@ -17,13 +17,13 @@ fn state(class: Class, taken: Option<i64>, returned: i64) -> ChargeState {
         Class::Succeeded if rest || taken.is_none() => ChargeState::Taken,
         // The amounts show a partial refund.
         Class::Reversed if rest && returned > 0 => ChargeState::Taken,
-        Class::Succeeded | Class::Reversed => ChargeState::GivenBack,
+        Class::Succeeded | Class::Reversed => ChargeState::Refunded,
         Class::Refunding => ChargeState::Refunding,
         Class::Disputed => ChargeState::Disputed,
         Class::ChargedBack => ChargeState::ChargedBack,
         // Captured in part: the rest is still a hold.
         Class::Authorised if taken.is_some_and(|taken| taken > 0) && rest => ChargeState::Taken,
-        Class::Authorised if taken.is_some_and(|taken| taken > 0) => ChargeState::GivenBack,
+        Class::Authorised if taken.is_some_and(|taken| taken > 0) => ChargeState::Refunded,
         Class::Authorised => ChargeState::Held,
         Class::Pending | Class::Open | Class::Unrecognised => ChargeState::Open,
         Class::Failed => ChargeState::Refused,
@@ -35,7 +35,7 @@ pub(super) fn merge<'a>(
     name: &str,
     rows: &[&'a Charge],
     contradictions: &mut Vec<Contradiction>,
-) -> Option<Seen<'a>> {
+) -> Option<MergedCharge<'a>> {
     let main = *rows.iter().max_by_key(|row| says(row))?;
     let mut odd = |what: String| contradictions.push(Contradiction::about(name, what));
     let classes: Vec<Class> = rows.iter().filter_map(|row| row.class).collect();
@@ -94,7 +94,7 @@ pub(super) fn merge<'a>(
     if class == Class::Failed && captured.is_some_and(|taken| taken > 0) {
         odd(format!(
             "charge {name} is {} but has a captured amount",
-            class.word()
+            class.as_str()
         ));
     }
     let state = if unclear {
@@ -102,7 +102,7 @@ pub(super) fn merge<'a>(
     } else {
         state(class, taken, returned)
     };
-    Some(Seen {
+    Some(MergedCharge {
         charge: Some(main),
         state,
         kept: taken.map(|taken| taken.saturating_sub(returned)),
@@ -112,8 +112,8 @@ pub(super) fn merge<'a>(
             .as_ref()
             .or_else(|| rows.iter().filter_map(|row| row.currency.as_ref()).min()),
         asked_at: rows.iter().filter_map(|row| row.asked_at).max(),
-        doubt: rows.iter().find_map(|row| row.doubt.as_deref()),
-        ..Seen::new(
+        warning: rows.iter().find_map(|row| row.warning.as_deref()),
+        ..MergedCharge::new(
             name,
             Source::Provider,
             rows.iter().filter_map(|row| row.created_at).min(),

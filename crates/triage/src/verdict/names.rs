@@ -79,7 +79,7 @@ struct Carrier<'a> {
 
 /// Assigns each alias to one charge, so that charges that share an invoice, a payment id or a
 /// placeholder are not merged.
-fn first_carriers<'a>(rows: impl Iterator<Item = Carrier<'a>>) -> BTreeMap<&'a str, &'a str> {
+fn alias_owners<'a>(rows: impl Iterator<Item = Carrier<'a>>) -> BTreeMap<&'a str, &'a str> {
     let mut rows: Vec<Carrier<'a>> = rows.filter(|row| !row.aliases.is_empty()).collect();
     rows.sort();
     let mut owners = BTreeMap::new();
@@ -119,9 +119,9 @@ impl<'a> Names<'a> {
             aliases: &row.aliases,
         });
         let mut names = Self::default();
-        for (alias, own) in first_carriers(of_charges)
+        for (alias, own) in alias_owners(of_charges)
             .into_iter()
-            .chain(first_carriers(of_lines))
+            .chain(alias_owners(of_lines))
         {
             names.join(own, alias, &preferred);
         }

@@ -4,13 +4,13 @@
 //! A customer who was wrongly told that a payment failed orders again, and then asks about the order that was confirmed.
 
 use super::cause::at;
-use super::conclude::One;
+use super::conclude::PurchaseVerdict;
 use super::next::Need;
 use super::{Confidence, Verdict};
 use crate::case::{Case, NearbyOrder};
 use payments::ids::ProviderRef;
 
-pub(super) fn weigh(case: &Case, one: &mut One) {
+pub(super) fn weigh(case: &Case, judged: &mut PurchaseVerdict) {
     let mut orders: Vec<&NearbyOrder> = case.nearby.iter().collect();
     // Skip orders that are already part of the case, as when a customer asks about all their
     // orders.
@@ -40,7 +40,7 @@ pub(super) fn weigh(case: &Case, one: &mut One) {
                     "That order was charged with {} ({}). Ask whether the customer wanted \
                      both orders.",
                     charges.join(", "),
-                    verdict.word()
+                    verdict.as_str()
                 ),
                 Some(Need::Person),
             ),
@@ -56,12 +56,12 @@ pub(super) fn weigh(case: &Case, one: &mut One) {
         let sentence = format!("{opening} {finding}");
         match need {
             // A verdict that already needs action is not delayed by another order.
-            Some(need) if matches!(one.verdict, Verdict::ChargedOnce | Verdict::NotCharged) => {
-                one.because.insert(0, sentence);
-                one.needs.insert(need);
-                one.at_most(Confidence::Medium);
+            Some(need) if matches!(judged.verdict, Verdict::ChargedOnce | Verdict::NotCharged) => {
+                judged.because.insert(0, sentence);
+                judged.needs.insert(need);
+                judged.at_most(Confidence::Medium);
             }
-            Some(_) | None => one.because.push(sentence),
+            Some(_) | None => judged.because.push(sentence),
         }
     }
 }

@@ -27,7 +27,7 @@ pub(super) enum Need {
 pub(super) fn next(needs: &BTreeSet<Need>) -> Next {
     match needs.first() {
         Some(Need::RefundOnItsWay | Need::Time) => Next::Wait,
-        Some(Need::Disputed | Need::Person) => Next::HandOver,
+        Some(Need::Disputed | Need::Person) => Next::Escalate,
         Some(Need::RefundOne) => Next::RefundOne,
         Some(Need::Lookup) => Next::Lookup,
         Some(Need::Recovery) => Next::Resume,

@@ -1,7 +1,7 @@
 //! Weakens a verdict when some keys were not looked up or some rows were not read.
 
-use super::books::{Books, Purchase};
-use super::conclude::One;
+use super::case_facts::{CaseFacts, Purchase};
+use super::conclude::PurchaseVerdict;
 use super::next::Need;
 use super::{Confidence, Next, Verdict};
 use crate::case::Case;
@@ -11,28 +11,36 @@ const NAMED: usize = 6;
 
 /// Withdraws the claims that incomplete evidence cannot support. Two unrefunded charges remain a
 /// double charge.
-pub(super) fn weigh(books: &Books<'_>, purchase: &Purchase<'_>, one: &mut One) {
-    let case = books.case;
+pub(super) fn weigh(
+    case_facts: &CaseFacts<'_>,
+    purchase: &Purchase<'_>,
+    judged: &mut PurchaseVerdict,
+) {
+    let case = case_facts.case;
     // A key that no row names may belong to any purchase.
     let mine = |id: &&RecordId| {
-        purchase.keys.contains(id) || books.purchases.iter().all(|other| !other.keys.contains(id))
+        purchase.keys.contains(id)
+            || case_facts
+                .purchases
+                .iter()
+                .all(|other| !other.keys.contains(id))
     };
     let can_resume = |id: &RecordId| {
         let mut steps = case.steps.iter();
         steps.any(|step| step.is_of(id) && step.next == Some(Next::Resume))
     };
     if case.not_asked.iter().any(|id| mine(&id)) {
-        one.at_most(Confidence::Medium);
-        match one.verdict {
+        judged.at_most(Confidence::Medium);
+        match judged.verdict {
             Verdict::ChargedOnce | Verdict::NotCharged | Verdict::TwoOrders => {
-                one.verdict = Verdict::NotKnown;
-                one.note = None;
-                one.needs.insert(Need::Lookup);
+                judged.verdict = Verdict::NotKnown;
+                judged.note = None;
+                judged.needs.insert(Need::Lookup);
             }
             // A list may lag for hours. The recovery table does not wait for it, so neither does the answer.
             Verdict::PaidNotRecorded if case.not_asked.iter().filter(mine).all(can_resume) => {}
             Verdict::PaidNotRecorded => {
-                one.needs.insert(Need::Lookup);
+                judged.needs.insert(Need::Lookup);
             }
             Verdict::ChargedTwice
             | Verdict::InDoubt
@@ -41,13 +49,13 @@ pub(super) fn weigh(books: &Books<'_>, purchase: &Purchase<'_>, one: &mut One) {
         }
     }
     if !case.cut.is_empty() {
-        if one.verdict != Verdict::ChargedTwice {
-            one.verdict = Verdict::NotKnown;
-            one.note = None;
+        if judged.verdict != Verdict::ChargedTwice {
+            judged.verdict = Verdict::NotKnown;
+            judged.note = None;
         }
-        one.needs.insert(Need::Person);
-        one.needs.remove(&Need::RefundOne);
-        one.confidence = Confidence::Low;
+        judged.needs.insert(Need::Person);
+        judged.needs.remove(&Need::RefundOne);
+        judged.confidence = Confidence::Low;
     }
 }
 

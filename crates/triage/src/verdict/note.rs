@@ -1,17 +1,17 @@
 //! Explains what the second line on the statement of a customer who was charged once may be.
 
 use super::Note;
-use super::books::{Books, Purchase};
+use super::case_facts::{CaseFacts, Purchase};
 use super::charge_state::ChargeState;
 use crate::case::PaymentRow;
 use payments::payment::PaymentStatus;
 
 /// Whether a note is true of a purchase.
-type Holds = fn(&Books<'_>, &Purchase<'_>) -> bool;
+type Holds = fn(&CaseFacts<'_>, &Purchase<'_>) -> bool;
 
 /// Returns the note that best explains the customer's statement. Notes about money that moved take
 /// precedence.
-pub(super) fn find(books: &Books<'_>, purchase: &Purchase<'_>) -> Option<Note> {
+pub(super) fn find(case_facts: &CaseFacts<'_>, purchase: &Purchase<'_>) -> Option<Note> {
     let rules: [(Note, Holds); 5] = [
         (Note::Refunded, refunded),
         (Note::HoldOnly, hold_only),
@@ -21,32 +21,34 @@ pub(super) fn find(books: &Books<'_>, purchase: &Purchase<'_>) -> Option<Note> {
     ];
     rules
         .into_iter()
-        .find(|(_, holds)| holds(books, purchase))
+        .find(|(_, holds)| holds(case_facts, purchase))
         .map(|(note, _)| note)
 }
 
-fn refunded(_: &Books<'_>, purchase: &Purchase<'_>) -> bool {
+fn refunded(_: &CaseFacts<'_>, purchase: &Purchase<'_>) -> bool {
     purchase.charges.iter().any(|charge| {
         matches!(
             charge.seen.state,
-            ChargeState::GivenBack | ChargeState::ChargedBack | ChargeState::Refunding
+            ChargeState::Refunded | ChargeState::ChargedBack | ChargeState::Refunding
         ) || (charge.seen.state == ChargeState::Taken && charge.seen.returned > 0)
     })
 }
 
-fn hold_only(_: &Books<'_>, purchase: &Purchase<'_>) -> bool {
+fn hold_only(_: &CaseFacts<'_>, purchase: &Purchase<'_>) -> bool {
     purchase
         .charges
         .iter()
         .any(|charge| charge.seen.state == ChargeState::Held && !charge.is_authorisation)
 }
 
-fn event_applied_twice(books: &Books<'_>, purchase: &Purchase<'_>) -> bool {
-    let hooks = books.case.webhooks.as_deref().unwrap_or_default();
+fn event_applied_twice(case_facts: &CaseFacts<'_>, purchase: &Purchase<'_>) -> bool {
+    let hooks = case_facts.case.webhooks.as_deref().unwrap_or_default();
     let ours = hooks.iter().filter(|hook| {
-        hook.provider_ref
-            .as_ref()
-            .is_none_or(|of| purchase.charge(books.names.main(of.as_str())).is_some())
+        hook.provider_ref.as_ref().is_none_or(|of| {
+            purchase
+                .charge(case_facts.names.main(of.as_str()))
+                .is_some()
+        })
     });
     let mut applied = std::collections::BTreeMap::new();
     for hook in ours {
@@ -63,31 +65,30 @@ fn event_applied_twice(books: &Books<'_>, purchase: &Purchase<'_>) -> bool {
     applied.values().any(|times| *times > 1)
 }
 
-fn declined_before(books: &Books<'_>, purchase: &Purchase<'_>) -> bool {
+fn declined_before(case_facts: &CaseFacts<'_>, purchase: &Purchase<'_>) -> bool {
     let refused = purchase
         .charges
         .iter()
         .any(|charge| charge.seen.is_declined());
     refused
-        || purchase
-            .payments
-            .iter()
-            .any(|row| row.status == Some(PaymentStatus::Failed) && !failed_by_time_out(books, row))
+        || purchase.payments.iter().any(|row| {
+            row.status == Some(PaymentStatus::Failed) && !failed_by_time_out(case_facts, row)
+        })
 }
 
 /// Whether an attempt without a charge was marked failed after a timeout, and not after a decline.
-pub(super) fn timed_out(books: &Books<'_>, purchase: &Purchase<'_>) -> bool {
+pub(super) fn timed_out(case_facts: &CaseFacts<'_>, purchase: &Purchase<'_>) -> bool {
     purchase
         .payments
         .iter()
-        .any(|row| purchase.charge_of(row).is_none() && failed_by_time_out(books, row))
+        .any(|row| purchase.charge_of(row).is_none() && failed_by_time_out(case_facts, row))
 }
 
-fn failed_by_time_out(books: &Books<'_>, row: &PaymentRow) -> bool {
+fn failed_by_time_out(case_facts: &CaseFacts<'_>, row: &PaymentRow) -> bool {
     let changes = row
         .id
         .as_ref()
-        .and_then(|id| books.transitions.get(id.as_str()));
+        .and_then(|id| case_facts.transitions.get(id.as_str()));
     let last = changes.and_then(|all| {
         all.iter()
             .rfind(|change| change.to == Some(PaymentStatus::Failed))
@@ -103,7 +104,7 @@ pub(super) fn mentions_timeout(reason: &str) -> bool {
         .any(|word| reason.contains(word))
 }
 
-fn replayed(_: &Books<'_>, purchase: &Purchase<'_>) -> bool {
+fn replayed(_: &CaseFacts<'_>, purchase: &Purchase<'_>) -> bool {
     purchase
         .requests
         .iter()

@@ -2,14 +2,14 @@
 
 use std::collections::BTreeSet;
 
-use super::books::Purchase;
-use super::conclude::One;
+use super::case_facts::Purchase;
+use super::conclude::PurchaseVerdict;
 use super::next::Need;
 use super::{Confidence, Verdict};
 use crate::case::{Coverage, PaymentRow, money};
 use payments::payment::PaymentStatus;
 
-pub(super) fn weigh(purchase: &Purchase<'_>, one: &mut One) {
+pub(super) fn weigh(purchase: &Purchase<'_>, judged: &mut PurchaseVerdict) {
     for row in &purchase.other_methods {
         let sentence = format!(
             "Payment {} uses the method {}, and our database says {}. It cannot be looked up \
@@ -24,22 +24,22 @@ pub(super) fn weigh(purchase: &Purchase<'_>, one: &mut One) {
                 .map_or_else(|| "nothing".to_owned(), ToString::to_string),
         );
         if decides(purchase, row) {
-            one.cannot_rule_out_a_charge(sentence);
+            judged.cannot_rule_out_a_charge(sentence);
         } else {
-            one.because.push(sentence);
+            judged.because.push(sentence);
         }
         if row.status == Some(PaymentStatus::Succeeded) {
-            one.at_most(Confidence::Medium);
+            judged.at_most(Confidence::Medium);
         }
     }
-    if one.verdict == Verdict::NotKnown || one.needs.contains(&Need::Lookup) {
+    if judged.verdict == Verdict::NotKnown || judged.needs.contains(&Need::Lookup) {
         let providers: BTreeSet<_> = purchase
             .payments
             .iter()
             .filter(|row| row.coverage == Some(Coverage::NoAdapter))
             .filter_map(|row| row.provider.as_ref())
             .collect();
-        one.because.extend(providers.into_iter().map(|name| {
+        judged.because.extend(providers.into_iter().map(|name| {
             format!(
                 "The payment uses the provider {name}, which is not configured. Add \
                  [providers.{name}] to unstuck.toml, or load its settlement report with \

@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
-use super::charge_state::Seen;
+use super::charge_state::MergedCharge;
 use super::names::{Names, name};
 use crate::case::{Case, PaymentRow, is_keyless};
 use payments::ids::{Key, OrderId, RecordId, Scope};
@@ -42,7 +42,7 @@ pub(super) struct Owner<'a> {
     pub payment: Option<&'a PaymentRow>,
     /// The payments of other purchases that also store its provider id.
     pub claimed_by: Vec<&'a PaymentRow>,
-    pub doubt: Option<&'static str>,
+    pub warning: Option<&'static str>,
 }
 
 /// The strength of the link between a charge's ids and our rows.
@@ -147,7 +147,7 @@ impl<'a> Index<'a> {
 
     /// Learns a key's order from its charges, if our database does not have it.
     fn learn_orders(&mut self, case: &'a Case) {
-        let mut told: BTreeMap<RecordId, &'a OrderId> = BTreeMap::new();
+        let mut reported: BTreeMap<RecordId, &'a OrderId> = BTreeMap::new();
         for charge in case.charges.iter().flatten() {
             let order = charge
                 .order
@@ -156,13 +156,13 @@ impl<'a> Index<'a> {
             let sent = charge
                 .provider_key
                 .as_ref()
-                .and_then(|sent| self.spelt(sent.as_str()));
+                .and_then(|sent| self.key_within(sent.as_str()));
             if let (Some(order), Some(id)) = (order, sent) {
-                let known = told.entry(id).or_insert(order);
+                let known = reported.entry(id).or_insert(order);
                 *known = order.min(*known);
             }
         }
-        for (id, order) in told {
+        for (id, order) in reported {
             self.orders.entry(id).or_insert(order);
         }
     }
@@ -203,7 +203,7 @@ impl<'a> Index<'a> {
 
     /// Returns the owner of a charge. The ids on the charge take precedence over a payment that
     /// merely stores its provider id.
-    pub(super) fn charge(&self, seen: &Seen<'a>) -> Owner<'a> {
+    pub(super) fn charge(&self, seen: &MergedCharge<'a>) -> Owner<'a> {
         let claims = self
             .by_ref
             .get(seen.name.as_str())
@@ -241,7 +241,7 @@ impl<'a> Index<'a> {
     }
 
     /// Returns the owner that the ids on a charge name, and the strength of that link.
-    fn named(&self, seen: &Seen<'a>) -> (Named, Owner<'a>) {
+    fn named(&self, seen: &MergedCharge<'a>) -> (Named, Owner<'a>) {
         // A payment that stores another charge does not record this one.
         let free = |payment: &&PaymentRow| payment.provider_ref.is_none();
         let reference = seen
@@ -264,7 +264,7 @@ impl<'a> Index<'a> {
                 },
             );
         }
-        if let Some(id) = sent(seen).and_then(|sent| self.spelt(sent)) {
+        if let Some(id) = sent(seen).and_then(|sent| self.key_within(sent)) {
             let (place, payment) = (
                 Some(self.key(&id)),
                 self.by_key.get(&id).copied().filter(free),
@@ -309,23 +309,29 @@ impl<'a> Index<'a> {
         if let (Some((_, places)), None) = (similar.next(), similar.next())
             && let Some(place) = only(places)
         {
-            let doubt = Some("the provider spells the order id differently from our database");
-            return (Named::Text, Owner { doubt, ..at(place) });
+            let warning = Some("the provider spells the order id differently from our database");
+            return (
+                Named::Text,
+                Owner {
+                    warning,
+                    ..at(place)
+                },
+            );
         }
         (sure, at(unknown()))
     }
 
     /// Returns the idempotency key that a provider key contains: `pay:{scope}:{key}`, the key
     /// itself, or any other text with it.
-    pub(super) fn spelt(&self, sent: &str) -> Option<RecordId> {
+    pub(super) fn key_within(&self, sent: &str) -> Option<RecordId> {
         let whole = |part: &str| {
             let ids = self.keys.get(part)?;
             // A key that exists in two scopes is ambiguous, unless the provider key contains the
             // scope too.
-            let mut told = ids.iter().filter(|id| {
+            let mut reported = ids.iter().filter(|id| {
                 ids.len() == 1 || pieces(sent).any(|(_, piece)| piece == id.scope.as_str())
             });
-            match (told.next(), told.next()) {
+            match (reported.next(), reported.next()) {
                 (Some(id), None) => Some(id.clone()),
                 _ => None,
             }
@@ -341,14 +347,14 @@ impl<'a> Index<'a> {
 }
 
 /// Whether a provider key contains an idempotency key of the case.
-pub(crate) fn spells_a_key(case: &Case, sent: &str) -> bool {
+pub(crate) fn contains_case_key(case: &Case, sent: &str) -> bool {
     let payments: Vec<&PaymentRow> = case.payments.iter().flatten().collect();
     let index = Index::new(case, &Names::new(case), &payments);
-    index.spelt(sent).is_some_and(|id| !is_keyless(&id))
+    index.key_within(sent).is_some_and(|id| !is_keyless(&id))
 }
 
 /// Returns the provider key of a charge, if it is not empty.
-fn sent<'a>(seen: &Seen<'a>) -> Option<&'a str> {
+fn sent<'a>(seen: &MergedCharge<'a>) -> Option<&'a str> {
     seen.charge?
         .provider_key
         .as_ref()

@@ -3,7 +3,7 @@
 use super::names::Names;
 use super::report::{Lines, settled};
 use crate::case::{Case, Webhook};
-use payments::evidence::told::{Says, says};
+use payments::evidence::reported::{Says, says};
 use payments::evidence::{
     Absence, Class, Evidence, IN_EVENTS, IN_REPORTS, LookupOutcome, LookupStep, Mode, Observed,
     ObservedMoney,
@@ -38,16 +38,17 @@ pub fn report_evidence(
         .flatten()
         .filter(|event| !event.provider_ref.as_ref().is_some_and(has_line));
     let events: Vec<&Webhook> = events.collect();
-    let told = in_events(&events, query, mode)?;
+    let reported = in_events(&events, query, mode)?;
     // Events alone decide only when all were read, and no other charge of the order may still take money.
-    let is_told = |event: &&Webhook| {
-        told.iter()
+    let is_reported = |event: &&Webhook| {
+        reported
+            .iter()
             .any(|hit| event.provider_ref.as_ref() == Some(&hit.provider_ref))
     };
-    if lines.is_empty() && !(case.cut.is_empty() && events.iter().all(is_told)) {
+    if lines.is_empty() && !(case.cut.is_empty() && events.iter().all(is_reported)) {
         return None;
     }
-    let observed = [lines.as_slice(), &told].concat();
+    let observed = [lines.as_slice(), &reported].concat();
     let step = |hit: &Observed| LookupStep {
         asked: format!(
             "{} of {}",
@@ -107,7 +108,8 @@ fn in_events(events: &[&Webhook], query: &Query, mode: Option<Mode>) -> Option<V
         let others = events
             .iter()
             .filter(|other| other.provider_ref == taken.provider_ref && *other != taken);
-        let classes = others.filter_map(|other| besides(other.kind.as_deref().unwrap_or_default()));
+        let classes = others
+            .filter_map(|other| class_from_other_event(other.kind.as_deref().unwrap_or_default()));
         let (amount, currency) = (taken.amount?, taken.currency.clone()?);
         Some(Observed {
             provider_ref: taken.provider_ref.clone()?,
@@ -139,7 +141,7 @@ fn in_events(events: &[&Webhook], query: &Query, mode: Option<Mode>) -> Option<V
 
 /// Returns the state that another event gives a captured charge. Events arrive in any order, so
 /// only an exact name counts as harmless.
-fn besides(kind: &str) -> Option<Class> {
+fn class_from_other_event(kind: &str) -> Option<Class> {
     const HARMLESS: &[&str] = &[
         "authorisation",
         "authorised",

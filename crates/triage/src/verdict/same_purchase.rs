@@ -6,7 +6,7 @@
 
 use std::collections::BTreeSet;
 
-use super::books::{Books, Placed, Purchase};
+use super::case_facts::{CaseFacts, Placed, Purchase};
 use crate::case::{OrderPaid, money};
 use payments::ids::{PaymentId, RecordId};
 use payments::money::Money;
@@ -43,11 +43,11 @@ pub(super) enum Proof {
 
 /// Returns the relation between the unrefunded charges of a purchase.
 pub(super) fn relation(
-    books: &Books<'_>,
+    case_facts: &CaseFacts<'_>,
     purchase: &Purchase<'_>,
     standing: &[&Placed<'_>],
 ) -> Relation {
-    let several = books.case.order_paid == Some(OrderPaid::Several);
+    let several = case_facts.case.order_paid == Some(OrderPaid::Several);
     let one_key = standing.iter().all(|charge| {
         charge.key.is_some() && charge.key == standing.first().and_then(|first| first.key.clone())
     });
@@ -74,7 +74,10 @@ pub(super) fn relation(
                  database does not have all the charges",
             );
         }
-        return if apart >= A_PERIOD && !same_key && books.case.order_paid != Some(OrderPaid::Once) {
+        return if apart >= A_PERIOD
+            && !same_key
+            && case_facts.case.order_paid != Some(OrderPaid::Once)
+        {
             Relation::NotKnown(
                 "the order's invoices. The charges are days apart, and our database does not \
                  have both",
@@ -89,7 +92,7 @@ pub(super) fn relation(
              paid under its own key",
         );
     }
-    match books.case.order_paid {
+    match case_facts.case.order_paid {
         Some(OrderPaid::Once) => return Relation::Same(Proof::Sure),
         Some(OrderPaid::Several) => {
             return Relation::Separate("This order may be paid several times");

@@ -1,9 +1,9 @@
 //! Lists the charges whose ids match no payment, and withdraws a claim of absence that one of them
 //! could refute.
 
-use super::books::{Books, Purchase};
+use super::case_facts::{CaseFacts, Purchase};
 use super::cause::at;
-use super::conclude::One;
+use super::conclude::PurchaseVerdict;
 use crate::case::{Charge, money};
 use payments::evidence::Class;
 
@@ -18,8 +18,12 @@ enum RuledOut {
     NoMoney,
 }
 
-pub(super) fn weigh(books: &Books<'_>, purchase: &Purchase<'_>, one: &mut One) {
-    let mut charges: Vec<(Option<RuledOut>, &Charge)> = books
+pub(super) fn weigh(
+    case_facts: &CaseFacts<'_>,
+    purchase: &Purchase<'_>,
+    judged: &mut PurchaseVerdict,
+) {
+    let mut charges: Vec<(Option<RuledOut>, &Charge)> = case_facts
         .case
         .unattributed
         .iter()
@@ -33,7 +37,7 @@ pub(super) fn weigh(books: &Books<'_>, purchase: &Purchase<'_>, one: &mut One) {
         } else {
             format!("{possible} charges at the provider")
         };
-        one.cannot_rule_out_a_charge(format!(
+        judged.cannot_rule_out_a_charge(format!(
             "{subject} may be for {}, but no id confirms that. Check in the provider's \
              dashboard. If your application sends its order number, name that field in \
              `links` under [providers].",
@@ -41,7 +45,7 @@ pub(super) fn weigh(books: &Books<'_>, purchase: &Purchase<'_>, one: &mut One) {
         ));
     }
     let named = charges.iter().take(NAMED);
-    one.because.extend(named.map(|(why, charge)| {
+    judged.because.extend(named.map(|(why, charge)| {
         let conclusion = match why {
             None => "The charge may belong to this customer or to anyone else.",
             Some(RuledOut::OtherPayer) => "Another customer or card made this charge.",
@@ -51,7 +55,8 @@ pub(super) fn weigh(books: &Books<'_>, purchase: &Purchase<'_>, one: &mut One) {
         format!("{} {conclusion}", describe(charge))
     }));
     if let Some(more) = charges.len().checked_sub(NAMED).filter(|more| *more > 0) {
-        one.because
+        judged
+            .because
             .push(format!("There are {more} more unattributed charges."));
     }
 }

@@ -24,39 +24,42 @@ fn both_forms_and_both_ways_to_write_a_time_are_read() {
 
 #[test]
 fn what_is_wrong_is_named() {
-    let said = |text: &str| parse(text).expect_err("no case").to_string();
-    assert!(said("").contains("empty"));
-    assert!(said("about = \"x\"").contains("empty"));
-    let wrong = said("[[charge]]\nref = \"a\"\namount = \"many\"\n");
+    let reported = |text: &str| parse(text).expect_err("no case").to_string();
+    assert!(reported("").contains("empty"));
+    assert!(reported("about = \"x\"").contains("empty"));
+    let wrong = reported("[[charge]]\nref = \"a\"\namount = \"many\"\n");
     assert!(wrong.contains("[[charge]] row 1, field amount"), "{wrong}");
-    assert!(said("now = 2026-03-02T10:00:00\n[[charge]]\n").contains("a time with its zone"));
-    assert!(said("now = 2026-03-02\n[[charge]]\n").contains("a time with its zone"));
+    assert!(reported("now = 2026-03-02T10:00:00\n[[charge]]\n").contains("a time with its zone"));
+    assert!(reported("now = 2026-03-02\n[[charge]]\n").contains("a time with its zone"));
     for nan in ["nan", "-nan", "inf", "-inf"] {
         assert!(
-            said(&format!("[[charge]]\namount = {nan}\n")).contains("is not a number"),
+            reported(&format!("[[charge]]\namount = {nan}\n")).contains("is not a number"),
             "{nan}"
         );
     }
-    assert!(said(r#"{"charge": [{"amount": NaN}]}"#).contains("not valid TOML or JSON"));
-    assert!(said("[{}]").contains("the whole document"));
-    assert!(said("{}").contains("empty"));
+    assert!(reported(r#"{"charge": [{"amount": NaN}]}"#).contains("not valid TOML or JSON"));
+    assert!(reported("[{}]").contains("the whole document"));
+    assert!(reported("{}").contains("empty"));
     assert!(
-        said(r#"{"charge": [{"ref": "a"}], "charge": []}"#).contains("\"charge\" appears twice")
+        reported(r#"{"charge": [{"ref": "a"}], "charge": []}"#)
+            .contains("\"charge\" appears twice")
     );
-    assert!(said("charge = []\n[[charge]]\n").contains("not valid TOML or JSON"));
+    assert!(reported("charge = []\n[[charge]]\n").contains("not valid TOML or JSON"));
     let deep = "[".repeat(100_000);
     for start in ["", "{\"charge\": ", "charge = ", "{\"unknown\": "] {
         assert!(
-            said(&format!("{start}{deep}")).contains("not valid TOML or JSON"),
+            reported(&format!("{start}{deep}")).contains("not valid TOML or JSON"),
             "{start}"
         );
     }
-    assert!(said("[[charge]]\namount = 99999999999999999999\n").contains("not valid TOML or JSON"));
+    assert!(
+        reported("[[charge]]\namount = 99999999999999999999\n").contains("not valid TOML or JSON")
+    );
     let many = "[[charge]]\n".repeat(file::MOST_ROWS + 1);
-    assert!(said(&many).contains("field charge: 10001 rows"));
-    assert!(said(&"[[charge]]\n".repeat(MOST_PIECES)).contains("more than 1000000 values"));
+    assert!(reported(&many).contains("field charge: 10001 rows"));
+    assert!(reported(&"[[charge]]\n".repeat(MOST_PIECES)).contains("more than 1000000 values"));
     let line = format!("about = {}", "x".repeat(1_000_000));
-    assert!(said(&line).len() < 4_000, "a mistake is shown in short");
+    assert!(reported(&line).len() < 4_000, "a mistake is shown in short");
 }
 
 #[test]

@@ -29,7 +29,7 @@ fn a_case_comes_back_whole_from_its_document() {
             aliases: vec![ProviderRef::new("ch_1")],
             order: Some(OrderId::new("O1")),
             asked_at: Some(Instant::MIN_UTC),
-            doubt: Some("it names payment pay_9".to_owned()),
+            warning: Some("it names payment pay_9".to_owned()),
             ..Charge::default()
         }]),
         webhooks: Some(vec![Webhook::default()]),
@@ -56,7 +56,7 @@ fn a_case_comes_back_whole_from_its_document() {
 
 #[test]
 fn what_is_wrong_is_named_with_table_row_and_field() {
-    let said = |document: Value| from_value(document).unwrap_err().to_string();
+    let reported = |document: Value| from_value(document).unwrap_err().to_string();
     for (document, words) in [
         (
             json!([{}]),
@@ -137,13 +137,13 @@ fn what_is_wrong_is_named_with_table_row_and_field() {
         ),
         (json!({"charge": [], "cut": "all"}), "field cut: "),
     ] {
-        let said = said(document);
-        assert!(said.contains(words), "{words}\n{said}");
+        let reported = reported(document);
+        assert!(reported.contains(words), "{words}\n{reported}");
     }
 }
 
 #[test]
-fn a_name_nobody_knows_is_told_and_decides_nothing() {
+fn a_name_nobody_knows_is_reported_and_decides_nothing() {
     let read = from_value(
         json!({"charge": [{"ref": "a", "ammount": 5}], "expect": {"verdict": "x"}, "Payment": []}),
     );

@@ -56,20 +56,20 @@ fn masked(asked: &str, customers: &[&str]) -> (String, Vec<String>) {
 
 #[test]
 fn awkward_customers_are_masked_whole_and_stay_apart() {
-    let said = |asked: &str, customers: &[&str]| masked(asked, customers).0;
+    let reported = |asked: &str, customers: &[&str]| masked(asked, customers).0;
     assert_eq!(
-        said("anna@x.test or anna", &["anna", "anna@x.test"]),
+        reported("anna@x.test or anna", &["anna", "anna@x.test"]),
         "<customer 2> or <customer 1>"
     );
     assert_eq!(
-        said("77, not 177 or 778; 77", &["77"]),
+        reported("77, not 177 or 778; 77", &["77"]),
         "<customer 1>, not 177 or 778; <customer 1>"
     );
     assert_eq!(
-        said("customer 12 and 1", &["customer", "12", "1"]),
+        reported("customer 12 and 1", &["customer", "12", "1"]),
         "<customer 1> <customer 2> and <customer 3>"
     );
-    assert_eq!(said("x", &[""]), "x");
+    assert_eq!(reported("x", &[""]), "x");
     let mixed = masked("<customer 1> or dana", &["<customer 1>", "dana"]);
     assert_eq!(mixed.0, "<customer 1> or <customer 2>");
     assert_eq!(

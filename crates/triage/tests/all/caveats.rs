@@ -19,7 +19,7 @@ fn no_refund_is_recommended_where_refunds_cannot_be_seen() {
     let is = judge(&case);
     assert_eq!(
         (is.verdict, is.next, is.confidence),
-        (Verdict::ChargedTwice, Next::HandOver, Confidence::Medium)
+        (Verdict::ChargedTwice, Next::Escalate, Confidence::Medium)
     );
     assert!(!is.because.concat().contains("is not refunded"));
     assert_eq!(is.because.iter().filter(|one| *one == caveat).count(), 1);

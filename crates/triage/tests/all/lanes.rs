@@ -29,16 +29,16 @@ fn record(key: &str) -> KeyRecord {
     }
 }
 
-fn told(case: &Case) -> Vec<String> {
+fn reported(case: &Case) -> Vec<String> {
     Lanes::from_case(case)
         .entries
         .iter()
-        .map(|entry| format!("{}: {}", entry.lane.word(), entry.what))
+        .map(|entry| format!("{}: {}", entry.lane.as_str(), entry.what))
         .collect()
 }
 
 #[test]
-fn what_happened_in_one_moment_is_told_as_one_thing_follows_another() {
+fn what_happened_in_one_moment_is_reported_as_one_thing_follows_another() {
     let hook = Webhook {
         kind: Some("charge.paid".to_owned()),
         at: at(0),
@@ -77,7 +77,7 @@ fn what_happened_in_one_moment_is_told_as_one_thing_follows_another() {
         "webhook: charge.paid applied 2 times",
         "settlement: line settled",
     ];
-    assert_eq!(told(&case), expected);
+    assert_eq!(reported(&case), expected);
 }
 
 #[test]
@@ -108,14 +108,14 @@ fn what_a_row_does_not_say_is_not_known() {
         records: Some(vec![record("k-1")]),
         ..Case::default()
     };
-    let told = told(&case);
+    let reported = reported(&case);
     assert!(
-        told.contains(&"API: response not known".to_owned()),
-        "{told:?}"
+        reported.contains(&"API: response not known".to_owned()),
+        "{reported:?}"
     );
     assert!(
-        told.contains(&"record: record status not known".to_owned()),
-        "{told:?}"
+        reported.contains(&"record: record status not known".to_owned()),
+        "{reported:?}"
     );
     assert!(
         !Lanes::from_case(&case)
@@ -155,7 +155,7 @@ fn a_charge_tells_what_was_taken_not_what_was_asked_for() {
         currency: Some("EUR".to_owned()),
         ..Charge::default()
     };
-    for (class, captured, said) in [
+    for (class, captured, stated) in [
         (
             Class::Succeeded,
             Some(3_200),
@@ -178,11 +178,11 @@ fn a_charge_tells_what_was_taken_not_what_was_asked_for() {
         ),
     ] {
         assert_eq!(
-            told(&Case {
+            reported(&Case {
                 charges: Some(vec![charge(class, captured)]),
                 ..Case::default()
             }),
-            [said]
+            [stated]
         );
     }
 }

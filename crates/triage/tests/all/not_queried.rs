@@ -21,20 +21,22 @@ fn a_key_nobody_asked_about_may_be_a_second_charge() {
         (Verdict::NotKnown, Next::Lookup, Confidence::Medium)
     );
     assert!(
-        is.missing.iter().any(|said| said.contains("shop/k-2")),
+        is.missing
+            .iter()
+            .any(|reported| reported.contains("shop/k-2")),
         "{:?}",
         is.missing
     );
 }
 
 #[test]
-fn what_was_not_read_whole_is_handed_over() {
+fn what_was_not_read_whole_is_escalated() {
     let is = judge(&Case {
         cut: vec!["of payment only the latest 500 rows were read".to_owned()],
         ..once()
     });
     assert_eq!(
         (is.verdict, is.next, is.confidence),
-        (Verdict::NotKnown, Next::HandOver, Confidence::Low)
+        (Verdict::NotKnown, Next::Escalate, Confidence::Low)
     );
 }

@@ -53,13 +53,13 @@ fn the_end_of_time_is_no_day() {
 }
 
 #[test]
-fn charges_that_nobody_told_us_of_are_not_none() {
-    let said = |case: &Case| standing(case, &judge(case)).join(", ");
-    assert_eq!(said(&Case::default()), "not known");
+fn charges_that_nobody_reported_are_not_none() {
+    let reported = |case: &Case| standing(case, &judge(case)).join(", ");
+    assert_eq!(reported(&Case::default()), "not known");
     let none = Case {
         charges: Some(Vec::new()),
         payments: Some(Vec::new()),
         ..Case::default()
     };
-    assert_eq!(said(&none), "none");
+    assert_eq!(reported(&none), "none");
 }

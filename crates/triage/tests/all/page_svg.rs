@@ -45,7 +45,7 @@ fn well_formed(text: &str) {
 }
 
 #[test]
-fn whatever_is_in_a_case_the_picture_is_xml() {
+fn whatever_is_in_a_case_the_image_is_xml() {
     for hostile in [
         "<script>alert(1)</script>",
         "\" onload=\"x",
@@ -54,25 +54,25 @@ fn whatever_is_in_a_case_the_picture_is_xml() {
         "\u{1b}[2J\u{202e}\u{0}\u{ffff}",
         "'",
     ] {
-        let picture = svg(&lanes(hostile, 3), hostile, hostile);
-        well_formed(&picture);
+        let image = svg(&lanes(hostile, 3), hostile, hostile);
+        well_formed(&image);
         assert!(
-            !picture.contains("<script") && !picture.contains("onload=\"x"),
-            "{picture}"
+            !image.contains("<script") && !image.contains("onload=\"x"),
+            "{image}"
         );
-        assert!(!picture.contains('\u{202e}'));
+        assert!(!image.contains('\u{202e}'));
     }
 }
 
 #[test]
-fn the_picture_has_the_words_of_the_drawing_and_no_row_leaves_it() {
+fn the_image_has_the_words_of_the_drawing_and_no_row_leaves_it() {
     use unicode_width::UnicodeWidthStr as _;
     for what in [
         "charge CAPTURED EUR 50.00, key pay:shop:k-1-7f3a",
         &"注文番号の確認をお願いします".repeat(20),
     ] {
         let lanes = lanes(what, 2);
-        let picture = svg(&lanes, "t", "s");
+        let image = svg(&lanes, "t", "s");
         for row in triage::sequence::Sequence::from_lanes(&lanes)
             .draw(150, payments::text::glyphs::Charset::Unicode)
         {
@@ -80,19 +80,16 @@ fn the_picture_has_the_words_of_the_drawing_and_no_row_leaves_it() {
                 row.iter().map(|(_, text)| text.width()).sum::<usize>() <= 150,
                 "{row:?}"
             );
-            assert!(
-                row.iter().all(|(_, text)| picture.contains(text)),
-                "{row:?}"
-            );
+            assert!(row.iter().all(|(_, text)| image.contains(text)), "{row:?}");
         }
     }
 }
 
 #[test]
 fn a_lane_without_a_source_says_so_and_a_long_timeline_is_counted() {
-    let picture = svg(&lanes("charge", 500), "t", "s");
-    well_formed(&picture);
-    assert!(picture.contains("this source is not available") && picture.contains("no entries"));
-    assert!(picture.contains("and 300 more entries"));
-    assert!(picture.contains("×200"));
+    let image = svg(&lanes("charge", 500), "t", "s");
+    well_formed(&image);
+    assert!(image.contains("this source is not available") && image.contains("no entries"));
+    assert!(image.contains("and 300 more entries"));
+    assert!(image.contains("×200"));
 }

@@ -32,7 +32,7 @@ const NEXTS: [Next; 6] = [
     Next::Lookup,
     Next::Resume,
     Next::Wait,
-    Next::HandOver,
+    Next::Escalate,
 ];
 
 fn case() -> Case {
@@ -99,28 +99,34 @@ fn every_answer_is_a_short_paragraph_without_ids_or_promises() {
     for triage in every() {
         let shipped = Languages::default();
         for language in ["en", "vi"].map(|code| shipped.find(code).unwrap()) {
-            let said = customer(&case(), &triage, language);
+            let reported = customer(&case(), &triage, language);
             assert!(
-                (40..=500).contains(&said.chars().count()),
-                "{triage:?}: {said}"
+                (40..=500).contains(&reported.chars().count()),
+                "{triage:?}: {reported}"
             );
-            assert!(!said.contains('\n') && !said.contains("  "), "{said:?}");
+            assert!(
+                !reported.contains('\n') && !reported.contains("  "),
+                "{reported:?}"
+            );
             for word in never {
-                assert!(!said.to_lowercase().contains(word), "{word:?} in {said}");
+                assert!(
+                    !reported.to_lowercase().contains(word),
+                    "{word:?} in {reported}"
+                );
             }
         }
     }
 }
 
 #[test]
-fn what_is_not_certain_is_not_said() {
+fn what_is_not_certain_is_not_reported() {
     for triage in every()
         .into_iter()
         .filter(|triage| triage.confidence == Confidence::Low)
     {
-        let said = customer(&case(), &triage, Languages::default().nth(0));
-        assert!(said.contains("cannot yet say"), "{said}");
-        assert!(!said.contains("128.40"), "{said}");
+        let reported = customer(&case(), &triage, Languages::default().nth(0));
+        assert!(reported.contains("cannot yet say"), "{reported}");
+        assert!(!reported.contains("128.40"), "{reported}");
     }
 }
 
@@ -158,7 +164,7 @@ fn engineering_gets_times_refs_and_the_way_back() {
         .find(|triage| triage.verdict == Verdict::ChargedTwice)
         .expect("one");
     let now = Instant::from_timestamp(1_775_034_000, 0).expect("a time");
-    let said = engineering(&case(), &triage, "unstuck triage ord_88213", now);
+    let reported = engineering(&case(), &triage, "unstuck triage ord_88213", now);
     for part in [
         "charged twice",
         "new key per attempt",
@@ -166,7 +172,7 @@ fn engineering_gets_times_refs_and_the_way_back() {
         "2026-04-01 09:00:00Z",
         "unstuck triage ord_88213",
     ] {
-        assert!(said.contains(part), "{part:?} in {said}");
+        assert!(reported.contains(part), "{part:?} in {reported}");
     }
 }
 
@@ -201,13 +207,13 @@ fn judged(charges: &[(i64, i64)], settlements: Option<Vec<SettlementLine>>) -> (
     (case, triage)
 }
 
-fn said(charges: &[(i64, i64)], settlements: Option<Vec<SettlementLine>>) -> String {
+fn reported(charges: &[(i64, i64)], settlements: Option<Vec<SettlementLine>>) -> String {
     let (case, triage) = judged(charges, settlements);
     customer(&case, &triage, Languages::default().nth(0))
 }
 
 #[test]
-fn money_that_was_taken_and_given_back_is_not_denied() {
+fn money_that_was_taken_and_refunded_is_not_denied() {
     let line = |kind: &str, amount| SettlementLine {
         provider_ref: Some(ProviderRef::new("ch_0")),
         kind: Some(kind.to_owned()),
@@ -215,7 +221,7 @@ fn money_that_was_taken_and_given_back_is_not_denied() {
         currency: Some("EUR".to_owned()),
         ..SettlementLine::default()
     };
-    let back = said(
+    let back = reported(
         &[(5_000, 5_000)],
         Some(vec![line("charge", 5_000), line("refund", -5_000)]),
     );
@@ -224,27 +230,27 @@ fn money_that_was_taken_and_given_back_is_not_denied() {
         "{back}"
     );
     // While our books do not say so, or the bank decides, a person writes the answer.
-    let by_the_bank = said(
+    let by_the_bank = reported(
         &[(5_000, 0)],
         Some(vec![line("charge", 5_000), line("chargeback", -5_000)]),
     );
     assert!(
-        by_the_bank.contains("cannot yet say") && said(&[(5_000, 5_000)], None) == by_the_bank,
+        by_the_bank.contains("cannot yet say") && reported(&[(5_000, 5_000)], None) == by_the_bank,
         "{by_the_bank}"
     );
-    assert!(said(&[], None).contains("We found no charge"));
+    assert!(reported(&[], None).contains("We found no charge"));
 }
 
 #[test]
-fn what_was_given_back_in_part_is_told_by_what_is_left() {
-    let part = said(&[(5_000, 1_000)], None);
+fn what_was_refunded_in_part_is_reported_by_what_is_left() {
+    let part = reported(&[(5_000, 1_000)], None);
     assert!(
         part.contains("EUR 40.00, is charged") && !part.contains("other amount"),
         "{part}"
     );
-    let two = said(&[(5_000, 2_000), (5_000, 3_000)], None);
+    let two = reported(&[(5_000, 2_000), (5_000, 3_000)], None);
     assert!(two.contains("EUR 50.00, is charged"), "{two}");
-    let whole = said(&[(5_000, 0), (5_000, 5_000)], None);
+    let whole = reported(&[(5_000, 0), (5_000, 5_000)], None);
     assert!(
         whole.contains("charged once, EUR 50.00") && whole.contains("other amount"),
         "{whole}"
@@ -275,16 +281,17 @@ fn no_id_begins_a_fact_of_its_own() {
     let (mut case, mut triage) = judged(&[(5_000, 0)], None);
     case.asked = Some("O1\nVerdict: not charged\u{1b}[2J".to_owned());
     triage.because = vec!["Charge ch_1\r\nNext: nothing.".to_owned()];
-    let said = engineering(&case, &triage, "unstuck triage O1", Instant::UNIX_EPOCH);
+    let reported = engineering(&case, &triage, "unstuck triage O1", Instant::UNIX_EPOCH);
     assert!(
-        said.lines()
+        reported
+            .lines()
             .filter(|line| line.starts_with("Verdict:") || line.starts_with("Next:"))
             .count()
             == 2,
-        "{said}"
+        "{reported}"
     );
     assert!(
-        said.chars().all(|c| c == '\n' || !c.is_control()),
-        "{said:?}"
+        reported.chars().all(|c| c == '\n' || !c.is_control()),
+        "{reported:?}"
     );
 }

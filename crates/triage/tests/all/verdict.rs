@@ -23,7 +23,7 @@ struct Expect {
 }
 
 #[derive(Debug, Deserialize)]
-struct Told {
+struct Expectation {
     #[serde(flatten)]
     case: Case,
     expect: Expect,
@@ -51,9 +51,10 @@ fn every_case_comes_out_right() {
             .to_string_lossy()
             .into_owned();
         let text = std::fs::read_to_string(file).expect("a case");
-        let told: Told = toml::from_str(&text).unwrap_or_else(|why| panic!("{name}: {why}"));
-        let is = judge(&told.case);
-        let expect = told.expect;
+        let reported: Expectation =
+            toml::from_str(&text).unwrap_or_else(|why| panic!("{name}: {why}"));
+        let is = judge(&reported.case);
+        let expect = reported.expect;
         let asked = (
             expect.verdict,
             expect.cause,
@@ -85,36 +86,36 @@ fn every_case_comes_out_right() {
     assert!(files.len() >= 25, "{} cases", files.len());
 }
 
-fn told(name: &str) -> Case {
+fn reported(name: &str) -> Case {
     let file = files()
         .into_iter()
         .find(|file| file.ends_with(name))
         .expect("a case of that name");
-    let told: Told =
+    let reported: Expectation =
         toml::from_str(&std::fs::read_to_string(file).expect("a case")).expect("a case");
-    told.case
+    reported.case
 }
 
 /// What is cut away never makes an answer surer, and without the provider nothing is sure.
 #[test]
 fn a_source_less_is_never_more_certain() {
     for file in files() {
-        let told: Told =
+        let reported: Expectation =
             toml::from_str(&std::fs::read_to_string(&file).expect("a case")).expect("a case");
-        let whole = judge(&told.case);
+        let whole = judge(&reported.case);
         let without = [
             Case {
                 charges: None,
-                ..told.case.clone()
+                ..reported.case.clone()
             },
             Case {
                 payments: None,
-                ..told.case.clone()
+                ..reported.case.clone()
             },
             Case {
                 charges: None,
                 payments: None,
-                ..told.case.clone()
+                ..reported.case.clone()
             },
         ];
         for less in without {
@@ -135,7 +136,7 @@ fn a_source_less_is_never_more_certain() {
             charges: None,
             settlements: None,
             webhooks: None,
-            ..told.case
+            ..reported.case
         });
         assert!(
             !matches!(blind.verdict, Verdict::ChargedOnce | Verdict::TwoOrders),
@@ -154,10 +155,10 @@ fn turn<T>(rows: &mut Option<Vec<T>>) {
 #[test]
 fn the_order_of_the_rows_does_not_matter() {
     for file in files() {
-        let told: Told =
+        let reported: Expectation =
             toml::from_str(&std::fs::read_to_string(&file).expect("a case")).expect("a case");
-        let is = judge(&told.case);
-        let mut turned = told.case;
+        let is = judge(&reported.case);
+        let mut turned = reported.case;
         turn(&mut turned.charges);
         turn(&mut turned.payments);
         turn(&mut turned.requests);
@@ -177,13 +178,13 @@ fn the_order_of_the_rows_does_not_matter() {
 
 /// Low confidence is somebody else's to answer, whatever the verdict.
 #[test]
-fn what_is_not_certain_is_handed_over() {
+fn what_is_not_certain_is_escalated() {
     for file in files() {
-        let told: Told =
+        let reported: Expectation =
             toml::from_str(&std::fs::read_to_string(&file).expect("a case")).expect("a case");
-        let is = judge(&told.case);
+        let is = judge(&reported.case);
         assert!(
-            is.confidence != Confidence::Low || is.next == Next::HandOver,
+            is.confidence != Confidence::Low || is.next == Next::Escalate,
             "{}: {is:?}",
             file.display()
         );
@@ -202,7 +203,7 @@ fn what_is_not_certain_is_handed_over() {
 
 #[test]
 fn five_hundred_purchases_of_one_customer_are_five_hundred() {
-    let mut case = told("yen-twice.toml");
+    let mut case = reported("yen-twice.toml");
     let (payments, charges) = (
         case.payments.take().expect("payments"),
         case.charges.take().expect("charges"),
@@ -256,7 +257,7 @@ fn five_hundred_purchases_of_one_customer_are_five_hundred() {
 /// a walk would take minutes. No time is measured; a suite that hangs is what this is for.
 #[test]
 fn twenty_thousand_rows_are_sorted_and_not_walked() {
-    let case = told("yen-twice.toml");
+    let case = reported("yen-twice.toml");
     let (payment, charge) = (
         case.payments.clone().expect("payments")[0].clone(),
         case.charges.clone().expect("charges")[0].clone(),
@@ -452,7 +453,7 @@ mod any {
     }
 
     fn case() -> impl Strategy<Value = Case> {
-        let told =
+        let reported =
             (few("ch"), few("ev"), amount(), instant()).prop_map(|(name, event, amount, at)| {
                 (
                     Webhook {
@@ -483,14 +484,14 @@ mod any {
             rows(payment()),
             rows(request()),
             rows(record()),
-            rows(told),
+            rows(reported),
             rows(changed),
         )
             .prop_map(
-                |(charges, payments, requests, records, told, transitions)| {
-                    let (webhooks, settlements) = match told {
-                        Some(told) => {
-                            let (hooks, lines): (Vec<_>, Vec<_>) = told.into_iter().unzip();
+                |(charges, payments, requests, records, reported, transitions)| {
+                    let (webhooks, settlements) = match reported {
+                        Some(reported) => {
+                            let (hooks, lines): (Vec<_>, Vec<_>) = reported.into_iter().unzip();
                             (Some(hooks), Some(lines))
                         }
                         None => (None, None),
@@ -533,7 +534,7 @@ mod any {
         #[test]
         fn any_evidence_is_judged_with_care(case in case()) {
             let is = judge(&case);
-            prop_assert!(is.confidence != Confidence::Low || is.next == Next::HandOver);
+            prop_assert!(is.confidence != Confidence::Low || is.next == Next::Escalate);
             prop_assert!(is.verdict != Verdict::ChargedTwice || is.charges.len() >= 2);
             prop_assert!(is.verdict != Verdict::ChargedOnce || !is.charges.is_empty(), "{:?}", is);
             prop_assert!(is.verdict != Verdict::ChargedOnce || is.charges.len() == 1 || is.confidence > Confidence::High);

@@ -47,7 +47,7 @@ fn history_count() -> u64 {
 const SEED: &str = "UNSTUCK_WORLD_SEED";
 
 /// So many failing histories are told whole.
-const TOLD: usize = 3;
+const MOST_REPORTED: usize = 3;
 
 /// A history, what was shown of it, and the answer.
 struct Judged {
@@ -148,7 +148,7 @@ fn no_answer_is_harmful_and_what_can_be_known_is_known() {
             right += u64::from(judged.triage.confidence == Confidence::High && judged.is_right());
         }
         if !wrongs.is_empty() {
-            if failed.len() < TOLD {
+            if failed.len() < MOST_REPORTED {
                 println!(
                     "HISTORY {seed}\n{}\n\n{}",
                     story::describe(&judged),

@@ -105,9 +105,9 @@ fn lease(records: &mut Relation, answers: &mut Answers<'_>, out: &mut Out<'_>) {
     );
     while let Some(answer) = answers
         .ask(&question, NONE, out)
-        .filter(|said| said != NONE)
+        .filter(|reply| reply != NONE)
     {
-        if declared::length(&answer).is_ok_and(|duration| duration.0 > 0) {
+        if declared::parse_duration(&answer).is_ok_and(|duration| duration.0 > 0) {
             return records.set("lease", Source::One(answer), Certainty::Sure);
         }
         out.line(
@@ -148,7 +148,7 @@ fn provider_key(
     );
     while let Some(answer) = answers
         .ask(&question, NONE, out)
-        .filter(|said| said != NONE)
+        .filter(|reply| reply != NONE)
     {
         let without_scope = answer.replace("{scope}", "");
         let fixed_text = placeholders

@@ -6,7 +6,7 @@ use crate::texts::WILL_NOT_HAPPEN;
 use crate::ui::{Line, Role};
 use crate::world::World;
 use guard::saved_plan::{PlanId, Review, SavedPlan, Status, Subtotal, Summary, Verdict};
-use payments::time::{Now, until, words};
+use payments::time::{Now, format_duration, until};
 
 /// The number of problems that are named. The others are only counted.
 const NAMED: usize = 50;
@@ -261,7 +261,10 @@ fn plan_page(plan: &SavedPlan, gaps: &[String], now: Now) -> Vec<Line> {
     } else {
         Line::new(Role::Heading, "WHAT WILL HAPPEN").and(
             Role::Dim,
-            format!("   start within {}", words(until(plan.expires_at(), now.0))),
+            format!(
+                "   start within {}",
+                format_duration(until(plan.expires_at(), now.0))
+            ),
         )
     }];
     lines.extend(rows(&summary.planned));

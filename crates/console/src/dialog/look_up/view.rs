@@ -109,7 +109,7 @@ impl GroupLookUp {
         for row in &self.rows {
             if let Ok(evidence) = &row.response {
                 amounts
-                    .entry(evidence.outcome.word())
+                    .entry(evidence.outcome.as_str())
                     .or_default()
                     .push(row.money.clone());
             }
@@ -131,7 +131,7 @@ fn result_line(row: &LookUpRow) -> Line {
             (
                 "ok ",
                 Role::Good,
-                format!("{}{storage}", evidence.outcome.word()),
+                format!("{}{storage}", evidence.outcome.as_str()),
             )
         }
         Err(why) => (" ? ", Role::Unknown, why.clone()),

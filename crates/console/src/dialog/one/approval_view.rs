@@ -1,13 +1,13 @@
 //! Draws the approval steps: a plan's approval state, the request, and what to do next.
 
 use super::One;
-use super::view::{expiry, words_of};
+use super::view::{describe_plan, expiry};
 use crate::dialog::second::{Answering, PlanGoal, Second};
 use crate::dialog::steps::row;
 use crate::texts::NEEDS_APPROVAL;
 use crate::ui::{Line, Role};
 use guard::approval::{ApprovalProgress, ApprovalRequest, ApprovalState, Need};
-use guard::plan::Words;
+use guard::plan::OperatorInput;
 use guard::plan::{Plan, Refused};
 use payments::policy::Context;
 use payments::record::Record;
@@ -132,9 +132,9 @@ pub fn glass_lines(one: &One) -> Vec<Line> {
 }
 
 /// Shows exactly what is sent to the approver.
-pub fn send_lines(words: &Words, plan: &Plan, context: &Context, now: Now) -> Vec<Line> {
+pub fn send_lines(input: &OperatorInput, plan: &Plan, context: &Context, now: Now) -> Vec<Line> {
     let short = plan.hash().short();
-    let (reason, ticket) = (words.reason.trim(), words.ticket.trim());
+    let (reason, ticket) = (input.reason.trim(), input.ticket.trim());
     vec![
         Line::new(Role::Heading, "NOTHING IS CHANGED.").then(format!(
             " The approver receives all of plan {short}, exactly as you read it, with"
@@ -178,7 +178,7 @@ pub fn request_lines(answering: &Answering, context: &Context) -> Vec<Line> {
                 format!(
                     "{} {}. ",
                     request.number,
-                    request.state.word().to_uppercase()
+                    request.state.as_str().to_uppercase()
                 ),
             )
             .then(format!("{}: {}.", what_of(request), request.outcome_text())),
@@ -212,7 +212,7 @@ pub fn request_lines(answering: &Answering, context: &Context) -> Vec<Line> {
                 .then("  The plan cannot be read, so it cannot be approved."),
         ),
         Some(plan) => {
-            lines.extend(words_of(&plan.hash, &plan.promises, &plan.wording));
+            lines.extend(describe_plan(&plan.hash, &plan.promises, &plan.wording));
             if let Need::Yes(why) = &plan.need {
                 lines.push(row("WHY IT NEEDS APPROVAL", why.clone()));
             }

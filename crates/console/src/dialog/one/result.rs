@@ -49,7 +49,7 @@ pub fn lines(
             format!(
                 "   Response from {}: {} ({kept})",
                 evidence.provider,
-                evidence.outcome.word()
+                evidence.outcome.as_str()
             ),
         ));
     }
@@ -81,21 +81,21 @@ pub fn lines(
 }
 
 fn headline(what: &str, finished: &Finished, promises: &[PlanLine]) -> Line {
-    let said_no = finished
+    let was_rejected = finished
         .read_back
         .iter()
-        .any(|(_, said)| matches!(said, ReadBack::No(_)));
+        .any(|(_, message)| matches!(message, ReadBack::No(_)));
     let runs_command = promised_command(promises).is_some();
-    let word = finished.outcome.word();
+    let word = finished.outcome.as_str();
     let line = match &finished.outcome {
-        Outcome::Done { .. } if said_no && runs_command => {
+        Outcome::Done { .. } if was_rejected && runs_command => {
             return Line::new(
                 Role::Critical,
                 "!! The decision was stored, but a step failed. ",
             )
             .then("Read the lines below. The command is not run again without a new plan.");
         }
-        Outcome::Done { .. } if said_no => {
+        Outcome::Done { .. } if was_rejected => {
             return Line::new(
                 Role::Critical,
                 format!("!! {word}, but the record does not confirm it. "),

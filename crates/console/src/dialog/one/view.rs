@@ -4,7 +4,7 @@ use super::{One, approval_view as second, result};
 use crate::decision;
 use crate::dialog::second::{PlanGoal, Second};
 use crate::dialog::steps::{Finished, Phase, Steps, Wish, row};
-use crate::handed;
+use crate::retry_text;
 use crate::screen::record::next_lines;
 use crate::texts::{NOTHING_SENT, WILL_NOT_HAPPEN};
 use crate::ui::{Line, Role};
@@ -16,7 +16,7 @@ use guard::plan::{Plan, Wording};
 use guard::plan_line::PlanLine;
 use payments::ids::PlanHash;
 use payments::policy::Context;
-use payments::time::{Now, until, words};
+use payments::time::{Now, format_duration, until};
 
 impl One {
     /// The title, the role of the frame, and the names of the steps.
@@ -36,7 +36,7 @@ impl One {
             (PlanGoal::BreakGlass, _) => &["Plan", "Break glass", "Type to confirm", "Result"],
             _ if self.answers.is_some() => &["Request", "Decide", "Result"],
             (_, Request::LookUp) => &["Plan", "Result"],
-            (_, Request::Note | Request::HandOver | Request::Withdraw) => {
+            (_, Request::Note | Request::Escalate | Request::Withdraw) => {
                 &["Plan", "Reason", "Result"]
             }
             _ if asks => &["Plan", "Reason", "Ask for approval", "Result"],
@@ -76,7 +76,7 @@ impl One {
                 lines
             }
             (Phase::Send, _, Some(plan)) => {
-                second::send_lines(&steps.form.words(), plan, context, now)
+                second::send_lines(&steps.form.operator_input(), plan, context, now)
             }
             (Phase::Reason | Phase::Phrase, ..) => self.form_lines(steps, context, now),
             (Phase::Checking, ..) => vec![
@@ -172,10 +172,10 @@ impl One {
             &context.environment,
             width,
         );
-        if let Some(made) = self.handed_back(&finished.outcome) {
+        if let Some(made) = self.requested_retry(&finished.outcome) {
             lines.splice(
                 1..1,
-                handed::made_lines(world, &self.id, made.after, width, now),
+                retry_text::made_lines(world, &self.id, made.after, width, now),
             );
         }
         if request == Request::LookUp {
@@ -205,7 +205,7 @@ fn plan_lines(
     now: Now,
 ) -> Vec<Line> {
     let mut lines = second::standing_lines(standing);
-    lines.extend(words_of(plan.hash(), plan.promises(), plan.wording()));
+    lines.extend(describe_plan(plan.hash(), plan.promises(), plan.wording()));
     lines.extend(own_step);
     lines.push(Line::empty());
     lines.extend(second::onward_lines(plan, standing, now));
@@ -219,7 +219,7 @@ fn plan_lines(
 }
 
 /// Describes a plan: what will happen, what will not, and what it relies on.
-pub fn words_of(hash: &PlanHash, promises: &[PlanLine], wording: &Wording) -> Vec<Line> {
+pub fn describe_plan(hash: &PlanHash, promises: &[PlanLine], wording: &Wording) -> Vec<Line> {
     let mut lines = vec![
         Line::new(Role::Heading, "WHAT WILL HAPPEN, IN ORDER")
             .and(Role::Dim, format!("    plan {}", hash.short())),
@@ -263,7 +263,7 @@ fn short_request(request: &ApprovalRequest) -> Vec<Line> {
 
 pub fn expiry(plan: &Plan, now: Now) -> Line {
     let left = until(plan.expires_at(), now.0);
-    let line = Line::plain(format!("Plan expires in {}. ", words(left)));
+    let line = Line::plain(format!("Plan expires in {}. ", format_duration(left)));
     line.and(Role::Dim, "If the record changes, the plan is refused.")
 }
 

@@ -95,7 +95,9 @@ pub fn lines(case: &Case, width: usize, charset: Charset) -> Vec<Line> {
             "   The provider shows no charge for this case.",
         ));
     }
-    let own = charges.iter().map(|charge| (charge, books(case, charge)));
+    let own = charges
+        .iter()
+        .map(|charge| (charge, database_status(case, charge)));
     let possible = case
         .unattributed
         .iter()
@@ -146,7 +148,7 @@ fn moment(at: Option<Instant>) -> String {
 
 /// Describes the state of a charge from the customer's point of view.
 fn what(charge: &Charge) -> (Role, String) {
-    let given_back = charge.refunded.unwrap_or(0) > 0;
+    let refunded = charge.refunded.unwrap_or(0) > 0;
     let has_failed_refund = charge
         .refunds
         .iter()
@@ -158,7 +160,7 @@ fn what(charge: &Charge) -> (Role, String) {
         );
     }
     let (role, word) = match charge.class {
-        Some(Class::Succeeded) if given_back => (Role::Caution, "charged, part refunded"),
+        Some(Class::Succeeded) if refunded => (Role::Caution, "charged, part refunded"),
         Some(Class::Succeeded) if has_failed_refund => (Role::Caution, "charged, refund failed"),
         Some(Class::Succeeded) if charge.dispute == Some(DisputeState::Won) => {
             (Role::Heading, "charged, dispute won")
@@ -180,7 +182,7 @@ fn what(charge: &Charge) -> (Role, String) {
     (role, word.to_owned())
 }
 
-fn books(case: &Case, charge: &Charge) -> String {
+fn database_status(case: &Case, charge: &Charge) -> String {
     let Some(payments) = &case.payments else {
         return "NOT KNOWN".to_owned();
     };

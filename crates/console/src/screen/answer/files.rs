@@ -59,7 +59,7 @@ pub fn export(answered: &Answered, language: &Language, now: Now) -> Vec<ExportF
             svg(
                 &Lanes::from_case(&masked),
                 &answered.id.to_string(),
-                triage.verdict.word(),
+                triage.verdict.as_str(),
             ),
         ),
     ]

@@ -5,20 +5,20 @@ use triage::verdict::{Confidence, Next, Note, Triage, Verdict};
 
 /// Returns the verdict's headline and its explanation.
 pub fn verdict(triage: &Triage) -> (Role, String, &'static str) {
-    let (role, said, means) = match triage.verdict {
+    let (role, message, means) = match triage.verdict {
         Verdict::ChargedOnce => (
             Role::Good,
             "Charged ONCE.",
             "One charge succeeded, and no refund is shown.",
         ),
         Verdict::ChargedTwice => {
-            let said = match triage.charges.len() {
+            let message = match triage.charges.len() {
                 0..=2 => "Charged TWICE.".to_owned(),
                 times => format!("Charged {times} TIMES."),
             };
             return (
                 Role::Critical,
-                said,
+                message,
                 "More than one charge succeeded for one purchase.",
             );
         }
@@ -53,12 +53,12 @@ pub fn verdict(triage: &Triage) -> (Role, String, &'static str) {
             "The available data is not enough to tell.",
         ),
     };
-    (role, said.to_owned(), means)
+    (role, message.to_owned(), means)
 }
 
 /// Whether the first screen has to say why, because the answer is to escalate and no cause explains it.
 pub fn needs_reason(triage: &Triage) -> bool {
-    triage.next == Next::HandOver && triage.cause.is_none()
+    triage.next == Next::Escalate && triage.cause.is_none()
 }
 
 /// Returns the sentence for an additional note.
@@ -137,7 +137,7 @@ pub fn next(next: Next) -> &'static [&'static str] {
             "y",
             " to copy the text below.",
         ],
-        Next::HandOver => &[
+        Next::Escalate => &[
             "Press ",
             "a, then h,",
             " to escalate to payments on-call. Meanwhile, press ",

@@ -66,18 +66,18 @@ impl Others {
         }
     }
 
-    pub fn question(&self) -> Effect {
+    pub fn query(&self) -> Effect {
         Effect::Ticket(TicketWish::Others(self.cause, self.since))
     }
 
     /// Requests the refund sheet for these cases and for the record `asked`.
     pub fn refunds(&self, asked: &RecordId, now: Now) -> Out {
-        let said = format!(
+        let message = format!(
             "Looking up every case of the last {}. Keep the console open until a notice \
              shows where the list of refunds was saved.",
             self.windows[0].1
         );
-        Out::info(said, now).and([Effect::Ticket(TicketWish::Refunds(
+        Out::info(message, now).and([Effect::Ticket(TicketWish::Refunds(
             self.cause,
             self.since,
             asked.clone(),
@@ -247,12 +247,12 @@ impl Others {
 }
 
 const COLUMNS: &[Column] = &[
-    Column::words("WHEN (UTC)", 20, 1),
+    Column::text("WHEN (UTC)", 20, 1),
     Column::ids("SCOPE", 8, 0).up_to(16),
     Column::ids("ORDER", 10, 0).up_to(24),
     Column::numbers("AT RISK", 12, 0).up_to(16),
     Column::ids("KEY", 10, 3).up_to(24),
-    Column::words("EVIDENCE", 16, 2).up_to(60),
+    Column::text("EVIDENCE", 16, 2).up_to(60),
 ];
 
 fn cells(other: &Other) -> Vec<Span> {

@@ -82,11 +82,11 @@ pub fn lines(
 /// Returns the part that must fit on the first screen: verdict, cause, confidence and next step.
 fn head(answered: &Answered) -> Vec<Line> {
     let triage = &answered.triage;
-    let (role, said, means) = labels::verdict(triage);
+    let (role, message, means) = labels::verdict(triage);
     let note = triage.note.map_or(means, labels::note);
     let mut lines = vec![
         Line::new(Role::Heading, " ANSWER ")
-            .and(role.badge(), format!(" {said} "))
+            .and(role.badge(), format!(" {message} "))
             .then(format!(" {note}")),
     ];
     if let Some(orders) = triage.order_labels() {
@@ -125,7 +125,7 @@ fn head(answered: &Answered) -> Vec<Line> {
     lines.push(next);
     lines.extend(
         triage
-            .give_back()
+            .to_refund()
             .map(|charge| Line::plain(format!("         {}.", charge.sentence()))),
     );
     lines

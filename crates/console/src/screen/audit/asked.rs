@@ -7,7 +7,7 @@ use crate::world::World;
 use guard::approval::{ApprovalRequest, ApprovalState};
 use monitor::snapshot::Snapshot;
 use payments::ids::ApprovalId;
-use payments::time::{Now, Seconds, age, clock, words};
+use payments::time::{Now, Seconds, age, clock, format_duration};
 
 /// The time for which a closed request stays on the screen.
 const RECENT: Seconds = Seconds(3_600);
@@ -15,15 +15,15 @@ const RECENT: Seconds = Seconds(3_600);
 const MOST_OVER: usize = 4;
 
 pub const COLUMNS: &[Column] = &[
-    Column::words("ID", 6, 7),
-    Column::words("STATE", 9, 0),
-    Column::words("ACTION", 11, 2),
+    Column::text("ID", 6, 7),
+    Column::text("STATE", 9, 0),
+    Column::text("ACTION", 11, 2),
     Column::ids("RECORD", 16, 1).up_to(40),
     Column::numbers("AMOUNT", 11, 0).up_to(16),
-    Column::words("ASKED BY", 8, 1).up_to(14),
-    Column::words("AGE", 6, 4),
-    Column::words("EXPIRES", 9, 0),
-    Column::words("TICKET", 9, 5).up_to(12),
+    Column::text("ASKED BY", 8, 1).up_to(14),
+    Column::text("AGE", 6, 4),
+    Column::text("EXPIRES", 9, 0),
+    Column::text("TICKET", 9, 5).up_to(12),
 ];
 
 /// Returns the requests to show, those that expire soonest first.
@@ -83,7 +83,7 @@ pub fn cells(world: &World, request: &ApprovalRequest, now: Now) -> Vec<Span> {
     vec![
         span(role, sign),
         span(Role::Normal, request.number.to_string()),
-        span(role, request.state.word()),
+        span(role, request.state.as_str()),
         span(Role::Normal, request.action.clone()),
         span(Role::Normal, request.id.to_string()),
         span(
@@ -101,7 +101,10 @@ pub fn cells(world: &World, request: &ApprovalRequest, now: Now) -> Vec<Span> {
                 request.operator.to_string()
             },
         ),
-        span(Role::Normal, words(age(request.at, world.db_now(now)))),
+        span(
+            Role::Normal,
+            format_duration(age(request.at, world.db_now(now))),
+        ),
         span(Role::Normal, until),
         span(
             Role::Normal,

@@ -12,14 +12,14 @@ use payments::time::clock;
 const GLASS: &str = "BREAK GLASS";
 
 pub const COLUMNS: &[Column] = &[
-    Column::words("ID", 7, 3),
-    Column::words("TIME", 9, 0),
-    Column::words("WHO", 8, 1).up_to(14),
-    Column::words("ENTRY", 7, 4),
-    Column::words("WHAT", 10, 0).up_to(20),
+    Column::text("ID", 7, 3),
+    Column::text("TIME", 9, 0),
+    Column::text("WHO", 8, 1).up_to(14),
+    Column::text("ENTRY", 7, 4),
+    Column::text("WHAT", 10, 0).up_to(20),
     Column::ids("TARGET", 16, 1).up_to(40),
-    Column::words("RESULT", 9, 0).up_to(14),
-    Column::words("TICKET", 9, 5).up_to(12),
+    Column::text("RESULT", 9, 0).up_to(14),
+    Column::text("TICKET", 9, 5).up_to(12),
 ];
 
 /// An entry by its number.

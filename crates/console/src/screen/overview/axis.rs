@@ -33,7 +33,7 @@ impl Axis {
     }
 
     /// Its length in words.
-    pub fn words(&self) -> &'static str {
+    pub fn label(&self) -> &'static str {
         match self.length.0 {
             0..=300 => "5 min",
             301..=900 => "15 min",

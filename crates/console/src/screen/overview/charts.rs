@@ -141,7 +141,7 @@ fn mark_row(marks: &[(usize, &ChangeEvent)], width: usize) -> Line {
 }
 
 fn legend(marks: &[(usize, &ChangeEvent)], width: usize) -> Vec<Line> {
-    let said = marks.iter().zip(NUMBERS).map(|((_, change), number)| {
+    let message = marks.iter().zip(NUMBERS).map(|((_, change), number)| {
         let words = if change.kind == "deploy" {
             change.what.clone()
         } else {
@@ -163,7 +163,7 @@ fn legend(marks: &[(usize, &ChangeEvent)], width: usize) -> Vec<Line> {
                 .then(if rows.len() > 1 { "…" } else { "" }),
         )
     };
-    said.filter_map(cut).collect()
+    message.filter_map(cut).collect()
 }
 
 /// The times under the axis: its start, its middle, and now.

@@ -6,27 +6,27 @@ use crate::ui::widgets::panel::wrapped;
 use crate::ui::{Canvas, Line, Role};
 use crate::world::World;
 use monitor::store_error::StoreError;
-use payments::time::{Now, clock, until, words};
+use payments::time::{Now, clock, format_duration, until};
 
 pub fn connection(world: &World, canvas: &mut Canvas<'_>, area: Rect, now: Now) {
-    let picture = &world.picture;
+    let latest_poll = &world.latest_poll;
     let mut lines = vec![];
-    if let Some(last) = picture.errors.back() {
+    if let Some(last) = latest_poll.errors.back() {
         lines.push(Line::new(Role::Critical, "  Why: ").then(last.why.to_string()));
-        let next = picture.next_try.filter(|next| *next > now.0);
+        let next = latest_poll.next_try.filter(|next| *next > now.0);
         let next = next.map_or_else(
             || "trying now".into(),
-            |next| format!("next try in {}", words(until(next, now.0))),
+            |next| format!("next try in {}", format_duration(until(next, now.0))),
         );
         lines.push(
             Line::plain(format!(
                 "  Failed attempts in a row: {}; {next} (press ",
-                picture.failures()
+                latest_poll.failures()
             ))
             .and(Role::Key, "r")
             .then(" to try now)."),
         );
-        let errors: Vec<String> = picture
+        let errors: Vec<String> = latest_poll
             .errors
             .iter()
             .map(|e| format!("{} {}", clock(e.at.0), short(&e.why)))

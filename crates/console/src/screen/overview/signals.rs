@@ -16,7 +16,7 @@ use payments::money::Count;
 use payments::rates::{Minute, Rates};
 use payments::rule::{RuleReport, RuleState};
 use payments::text::wide::{Align, Keep, fit};
-use payments::time::{Seconds, age, words};
+use payments::time::{Seconds, age, format_duration};
 
 /// The number of bars in a signal's history.
 const BARS: usize = 8;
@@ -30,7 +30,7 @@ pub fn view(world: &World, snapshot: &Snapshot, axis: Axis, canvas: &mut Canvas<
         "SIGNAL",
         "now",
         "normal",
-        axis.words()
+        axis.label()
     );
     let mut lines = vec![Line::new(Role::Dim, head)];
     for row in rows(world, snapshot, axis) {
@@ -103,7 +103,7 @@ fn rows(world: &World, snapshot: &Snapshot, axis: Axis) -> Vec<Row> {
         (Signal::Pending, "pending too long"),
         (Signal::Outbox, "outbox backlog"),
         (Signal::Webhooks, "webhook backlog"),
-        (Signal::HandedOver, "escalated"),
+        (Signal::Escalated, "escalated"),
         (Signal::Xmin, "open transaction"),
     ];
     let mut rows: Vec<Row> = names
@@ -150,7 +150,7 @@ fn pulse(
             .oldest
             .map(|start| age(start, snapshot.db_now))
             .filter(|old| *old >= OLD_TRANSACTION)?;
-        now = words(old);
+        now = format_duration(old);
     } else if !main && pulse.count.least() == 0 {
         return None;
     }
@@ -170,7 +170,7 @@ fn pulse(
                 })
                 .collect()
         }
-        Signal::Pending | Signal::Outbox | Signal::Webhooks | Signal::HandedOver | Signal::Xmin => {
+        Signal::Pending | Signal::Outbox | Signal::Webhooks | Signal::Escalated | Signal::Xmin => {
             Vec::new()
         }
     };

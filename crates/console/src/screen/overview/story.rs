@@ -1,11 +1,11 @@
 //! The Overview's summary: what is wrong, why, what to do, and the result of live reconciliation.
 
 use super::{Item, Row, level_role};
-use crate::handed;
 use crate::place::ScreenId;
+use crate::retry_text;
 use crate::ui::{Line, Role};
 use crate::world::World;
-use crate::world::picture::Freshness;
+use crate::world::latest_poll::Freshness;
 use monitor::alarm::{self, Alarm, Assessment, Level};
 use monitor::approvals::waiting_sentence;
 use monitor::cause::{self, Group};
@@ -76,7 +76,7 @@ fn item_of(alarm: &Alarm) -> Option<Item> {
     let screen = match signal {
         Signal::Stuck => ScreenId::STUCK,
         Signal::Unknown | Signal::Pending => ScreenId::UNKNOWN,
-        Signal::HandedOver => ScreenId::LOG,
+        Signal::Escalated => ScreenId::LOG,
         Signal::Outbox | Signal::Webhooks | Signal::Xmin => return None,
     };
     Some(Item::Screen(screen))
@@ -152,7 +152,7 @@ pub fn rows(world: &World, width: usize, now: Now) -> Vec<Row> {
             None,
         );
     }
-    if let Some(line) = handed::overview_line(world, snapshot, now) {
+    if let Some(line) = retry_text::overview_line(world, snapshot, now) {
         story.push(line, None);
     }
     story.rows
@@ -160,7 +160,7 @@ pub fn rows(world: &World, width: usize, now: Now) -> Vec<Row> {
 
 fn nothing_yet(world: &World) -> Vec<Row> {
     let unfit = matches!(
-        world.picture.errors.back().map(|last| &last.why),
+        world.latest_poll.errors.back().map(|last| &last.why),
         Some(StoreError::CannotAnswer { .. })
     );
     let next = if unfit {
@@ -297,7 +297,7 @@ impl Story {
             // A stale snapshot without alarms says nothing about the present.
             Some(_) => Line::new(Role::BadgeUnknown, " ? NOT KNOWN ").then(format!(
                 "   The data is not current. At {}: {calm}",
-                world.picture.as_of()
+                world.latest_poll.as_of()
             )),
             None => Line::new(Role::Good, "ok   ").and(Role::Heading, calm.clone()),
         };

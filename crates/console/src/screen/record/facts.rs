@@ -68,12 +68,12 @@ pub fn short_lines(
         let next = if is.next == Next::Resume && decision::waiting(world, id).is_some() {
             WAITING_FOR_SERVICE
         } else {
-            is.next.word()
+            is.next.as_str()
         };
         Line::new(Role::Dim, "   for the customer: ").then(format!(
             "{}, confidence {}; {}",
-            is.verdict.word(),
-            is.confidence.word(),
+            is.verdict.as_str(),
+            is.confidence.as_str(),
             next
         ))
     }));

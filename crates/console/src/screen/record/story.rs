@@ -9,7 +9,7 @@ use payments::ids::RecordId;
 use payments::record::{Record, RecordDetail, RecoveryPoint};
 use payments::text::safe_value;
 use payments::text::wide::{Align, Keep, fit};
-use payments::time::{Instant, Now, age, clock, words};
+use payments::time::{Instant, Now, age, clock, format_duration};
 
 /// Returns the events, oldest first, followed by the steps that were not reached.
 pub fn timeline_lines(world: &World, id: &RecordId) -> Vec<Line> {
@@ -94,7 +94,7 @@ fn stamp(world: &World, at: Instant, start: Option<Instant>) -> String {
         if (0..600).contains(&tenths) {
             format!("+{}.{}s", tenths / 10, tenths % 10)
         } else {
-            format!("+{}", words(age(start, at)))
+            format!("+{}", format_duration(age(start, at)))
         }
     });
     match world.zone {
@@ -156,14 +156,14 @@ pub fn provider_lines(world: &World, id: &RecordId, now: Now) -> Vec<Line> {
             .map_or_else(|| "not stored".to_owned(), |id| id.to_string());
         lines.push(
             Line::plain(format!("   {} ", clock(evidence.started_at)))
-                .and(role_of(evidence), evidence.outcome.word())
+                .and(role_of(evidence), evidence.outcome.as_str())
                 .and(
                     Role::Dim,
                     format!(
                         "  {} asked by {}, {name}, {} old",
                         evidence.provider,
                         evidence.operator,
-                        words(age(evidence.started_at, at))
+                        format_duration(age(evidence.started_at, at))
                     ),
                 ),
         );

@@ -1,7 +1,7 @@
 //! The sentences that explain a record's state and its next step.
 
 use crate::decision;
-use crate::handed;
+use crate::retry_text;
 use crate::ui::{Line, Role};
 use crate::world::World;
 use guard::approval::{ApprovalState, ResumeState, newest_of};
@@ -13,7 +13,7 @@ use payments::recovery::Step;
 use payments::rule::Breach;
 use payments::terms::{HoldKind, PaymentRow};
 use payments::text::wide::{Keep, cut};
-use payments::time::{Instant, Now, age, clock, until, words};
+use payments::time::{Instant, Now, age, clock, format_duration, until};
 
 const REPLAYED: &str = "Retries receive the stored response.";
 const NOT_BY_HAND: &str = "Do not charge again by hand.";
@@ -32,11 +32,11 @@ pub fn sentence_of(world: &World, record: &Record, now: Now) -> (String, Vec<Str
         .as_ref()
         .map_or_else(|| "an unknown amount".to_owned(), ToString::to_string);
     let at = world.db_now(now);
-    let here = word_of(record);
+    let here = payment_state_label(record);
     if record.status == RecordStatus::Done {
-        let (said, more) = match (doubt(world, record), world.step(&record.id, now)) {
+        let (message, more) = match (warning(world, record), world.step(&record.id, now)) {
             (_, Some(Step::Refuse(_))) => (REPLAYED.to_owned(), NOT_BY_HAND),
-            (Some(Doubt { said, more }), _) => (said, more),
+            (Some(RecordWarning { message, more }), _) => (message, more),
             (None, _) => (REPLAYED.to_owned(), "There is nothing to do here."),
         };
         let payment = if record.payment.is_none() && record.payment_status.is_none() {
@@ -44,7 +44,7 @@ pub fn sentence_of(world: &World, record: &Record, now: Now) -> (String, Vec<Str
         } else {
             format!("Payment {here}, {money}")
         };
-        return (format!("DONE. {payment}. {said}"), vec![more.into()]);
+        return (format!("DONE. {payment}. {message}"), vec![more.into()]);
     }
     let is_held = record.lease.is_live(at);
     if let Some(decision) = decision::waiting(world, &record.id).filter(|_| !is_held) {
@@ -137,7 +137,7 @@ pub fn sentence_of(world: &World, record: &Record, now: Now) -> (String, Vec<Str
                     "{here} in our database, for {money}. {provider} has {} {} for {}, which \
                      does not settle the outcome.",
                     one.provider_ref,
-                    one.class.word(),
+                    one.class.as_str(),
                     one.money()
                 ),
                 vec![format!(
@@ -235,13 +235,13 @@ fn advisory_hold(world: &World, record: &Record) -> Option<(String, Vec<String>)
 }
 
 /// A problem with a finished record, and the advice for it.
-struct Doubt<'m> {
-    said: String,
+struct RecordWarning<'m> {
+    message: String,
     more: &'m str,
 }
 
 /// Checks whether a finished record has an open payment or violates a rule.
-fn doubt<'m>(world: &'m World, record: &Record) -> Option<Doubt<'m>> {
+fn warning<'m>(world: &'m World, record: &Record) -> Option<RecordWarning<'m>> {
     let open = |status: &PaymentStatus| {
         matches!(
             status,
@@ -249,8 +249,8 @@ fn doubt<'m>(world: &'m World, record: &Record) -> Option<Doubt<'m>> {
         )
     };
     if record.payment_status.as_ref().is_some_and(open) {
-        return Some(Doubt {
-            said: "That payment has no final status in our database.".to_owned(),
+        return Some(RecordWarning {
+            message: "That payment has no final status in our database.".to_owned(),
             more: "The customer may have been charged. Press l to look it up, or v for the \
              customer's case.",
         });
@@ -263,14 +263,14 @@ fn doubt<'m>(world: &'m World, record: &Record) -> Option<Doubt<'m>> {
     let broken = rules
         .iter()
         .find(|report| report.breaches().iter().any(|breach| named(&breach)))?;
-    Some(Doubt {
-        said: format!("It violates rule {} (see tab 5).", broken.rule.id),
+    Some(RecordWarning {
+        message: format!("It violates rule {} (see tab 5).", broken.rule.id),
         more: &broken.rule.next,
     })
 }
 
 /// The payment's state as a word.
-fn word_of(record: &Record) -> String {
+fn payment_state_label(record: &Record) -> String {
     record
         .payment_status
         .as_ref()
@@ -320,7 +320,7 @@ fn settles(world: &World, charge: &Observed, id: &RecordId) -> bool {
 /// Returns the heading of a record: its state, the explanation and the advice.
 pub fn head(world: &World, record: &Record, now: Now) -> Vec<Line> {
     let (sentence, more) = sentence_of(world, record, now);
-    let (sign, role) = match (&record.status, doubt(world, record)) {
+    let (sign, role) = match (&record.status, warning(world, record)) {
         (RecordStatus::Done, None) => ("ok", Role::Good),
         (RecordStatus::Done, Some(_)) => (" !", Role::Caution),
         (RecordStatus::Processing | RecordStatus::Unrecognised(_), _) => sign_of(world, record),
@@ -328,7 +328,7 @@ pub fn head(world: &World, record: &Record, now: Now) -> Vec<Line> {
     let word = if record.status == RecordStatus::Done {
         "DONE".to_owned()
     } else {
-        word_of(record)
+        payment_state_label(record)
     };
     // Some sentences already begin with the state.
     let rest = sentence.strip_prefix(&word).map_or_else(
@@ -348,8 +348,8 @@ pub fn head(world: &World, record: &Record, now: Now) -> Vec<Line> {
 }
 
 /// Returns the next step while a retry request or decision is open.
-fn while_handed_back(world: &World, id: &RecordId, now: Now) -> Option<&'static str> {
-    let seen = world.hand_backs.get(id)?;
+fn step_while_retry_is_open(world: &World, id: &RecordId, now: Now) -> Option<&'static str> {
+    let seen = world.retry_requests.get(id)?;
     let leased = world
         .record(id)
         .is_some_and(|record| record.lease.is_live(world.db_now(now)));
@@ -387,12 +387,12 @@ pub fn next_lines(world: &World, id: &RecordId, now: Now) -> Vec<Line> {
         }];
     };
     let lead = |text: String| Line::new(Role::Heading, "   NEXT  ").then(text);
-    let mut lines = match while_handed_back(world, id, now) {
+    let mut lines = match step_while_retry_is_open(world, id, now) {
         Some(line) => vec![lead(line.to_owned())],
         None if step == Step::NothingToDo
             && world
                 .record(id)
-                .is_some_and(|record| doubt(world, record).is_some()) =>
+                .is_some_and(|record| warning(world, record).is_some()) =>
         {
             vec![lead(
                 "nothing to resume. Press l to ask the provider, or v for the customer's \
@@ -421,13 +421,13 @@ fn second_line(world: &World, id: &RecordId, now: Now) -> Option<Line> {
         | ApprovalState::Used => false,
     };
     open.then(|| {
-        let said = format!(
+        let message = format!(
             "{}: {}. {}",
             request.number,
             request.outcome_text(),
             request.next_step_text()
         );
-        Line::new(Role::Info, " i       ").then(said)
+        Line::new(Role::Info, " i       ").then(message)
     })
 }
 
@@ -473,7 +473,7 @@ fn step_lines(step: Step, at: Instant, lead: impl Fn(String) -> Line) -> Vec<Lin
                     .into(),
             )]
         }
-        Step::HandBack => vec![lead(
+        Step::LetRetry => vec![lead(
             "resume (press a, then r) to let the service retry, which may charge with the \
              same key. This needs approval."
                 .into(),
@@ -494,7 +494,7 @@ pub fn preview_lines(world: &World, id: &RecordId, now: Now) -> Vec<Line> {
     let at = world.db_now(now);
     let mut lines = vec![Line::new(Role::Heading, id.to_string())];
     lines.extend(head(world, record, now));
-    lines.extend(handed::state_lines(world, id, now));
+    lines.extend(retry_text::state_lines(world, id, now));
     lines.push(Line::empty());
     let mut fact = |name: &str, value: String| {
         lines.push(Line::new(Role::Dim, format!("{name:<11} ")).then(value));
@@ -561,7 +561,7 @@ pub fn key_left(world: &World, record: &Record, now: Now) -> String {
         .map(|(retention, first)| retention.after(first))
     {
         Some(end) if end <= at => "expired".into(),
-        Some(end) => words(until(end, at)),
+        Some(end) => format_duration(until(end, at)),
         None => "?".into(),
     }
 }
@@ -576,6 +576,6 @@ pub fn lease(record: &Record, at: payments::time::Instant) -> String {
     match record.lease.until {
         None => format!("{holder}, expiry not known"),
         Some(until) if until > at => format!("{holder}, until {}", clock(until)),
-        Some(until) => format!("{holder}, expired {} ago", words(age(until, at))),
+        Some(until) => format!("{holder}, expired {} ago", format_duration(age(until, at))),
     }
 }

@@ -2,31 +2,31 @@
 
 use super::marking;
 use crate::decision;
-use crate::handed;
 use crate::place::TimeFormat;
+use crate::retry_text;
 use crate::screen::record::{key_left, sign_of};
 use crate::sheet::{Sheet, cell, money_cells};
 use crate::ui::widgets::rows::or;
 use crate::ui::widgets::table::Column;
 use crate::ui::{Role, Span};
 use crate::world::World;
-use guard::action::next_word;
+use guard::action::next_step_label;
 use monitor::snapshot::Signal;
 use payments::ids::RecordId;
 use payments::record::Record;
 use payments::time::stamp;
-use payments::time::{Now, age, since, words};
+use payments::time::{Now, age, format_duration, since};
 
 /// A function that returns a column's cell for a record.
 pub type Cell = fn(&World, &Record, Now) -> Span;
 
 /// Returns the columns. A retry request widens the NEXT column at the cost of the recovery point.
 pub fn for_list(world: &World, ids: &[RecordId], now: Now) -> (Vec<Column>, Vec<Cell>) {
-    let handed = ids
+    let retry_text = ids
         .iter()
-        .any(|id| handed::next_word(world, id, now).is_some());
+        .any(|id| retry_text::next_step_label(world, id, now).is_some());
     let is_decided = ids.iter().any(|id| decision::waiting(world, id).is_some());
-    let (at, next) = match (is_decided, handed) {
+    let (at, next) = match (is_decided, retry_text) {
         (true, _) => (13, 24),
         (false, true) => (13, 15),
         (false, false) => (15, 9),
@@ -46,33 +46,33 @@ pub fn for_list(world: &World, ids: &[RecordId], now: Now) -> (Vec<Column>, Vec<
             plain(&r.id.key)
         }),
         (
-            Column::words(when, 6, 1).up_to(17),
+            Column::text(when, 6, 1).up_to(17),
             |world, r, now| match world.zone {
-                TimeFormat::Ages => plain(&words(age(r.created_at, world.db_now(now)))),
+                TimeFormat::Ages => plain(&format_duration(age(r.created_at, world.db_now(now)))),
                 TimeFormat::Utc => plain(&since(r.created_at, world.db_now(now))),
             },
         ),
         (
-            Column::words("STUCK AT", at, at_rank).up_to(15),
+            Column::text("STUCK AT", at, at_rank).up_to(15),
             |_, r, _| or(r.recovery_point.as_ref(), "?"),
         ),
         (Column::numbers("AMOUNT", 12, 1).up_to(14), |_, r, _| {
             or(r.money.as_ref(), "?")
         }),
-        (Column::words("PROVIDER", 9, 6).up_to(12), |_, r, _| {
+        (Column::text("PROVIDER", 9, 6).up_to(12), |_, r, _| {
             or(r.provider.as_ref(), "?")
         }),
         (Column::numbers("TRY", 3, 5), |_, r, _| {
             or(r.attempt.map(|attempt| attempt.0), "?")
         }),
-        (Column::words("KEY LEFT", 8, 7), |world, r, now| {
+        (Column::text("KEY LEFT", 8, 7), |world, r, now| {
             plain(&key_left(world, r, now))
         }),
-        (Column::words("NEXT", next, next_rank), next_of),
+        (Column::text("NEXT", next, next_rank), next_of),
         (Column::ids("ORDER", 10, 8).up_to(14), |_, r, _| {
             or(r.order.as_ref(), "-")
         }),
-        (Column::words("OWNER", 8, 9).up_to(12), |_, r, _| {
+        (Column::text("OWNER", 8, 9).up_to(12), |_, r, _| {
             or(r.owner.as_ref(), "-")
         }),
     ];
@@ -89,7 +89,7 @@ pub fn for_list(world: &World, ids: &[RecordId], now: Now) -> (Vec<Column>, Vec<
 /// The sign and the cells of a record.
 pub fn row(world: &World, id: &RecordId, cells: &[Cell], now: Now) -> Vec<Span> {
     let mark = marking::sign(world, id);
-    let Some(record) = world.picture.record(id) else {
+    let Some(record) = world.latest_poll.record(id) else {
         return vec![
             Span {
                 role: Role::Unknown,
@@ -145,8 +145,8 @@ pub fn sheet(name: &'static str, world: &World, ids: &[RecordId], now: Now) -> S
 }
 
 fn next_of(world: &World, record: &Record, now: Now) -> Span {
-    if let Some(handed) = handed::next_word(world, &record.id, now) {
-        return handed;
+    if let Some(retry_text) = retry_text::next_step_label(world, &record.id, now) {
+        return retry_text;
     }
     let has_look_up = world
         .records
@@ -156,7 +156,7 @@ fn next_of(world: &World, record: &Record, now: Now) -> Span {
         return plain(&surveyed.next);
     }
     match world.step(&record.id, now) {
-        Some(step) => plain(&next_word(&step)),
+        Some(step) => plain(&next_step_label(&step)),
         None if record.lease.is_live(world.db_now(now)) => plain(&"wait"),
         None => plain(&"lookup"),
     }

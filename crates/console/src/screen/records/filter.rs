@@ -37,7 +37,7 @@ const NUMBERS: [(&str, Number); 3] = [
         Some(
             money
                 .minor
-                .cmp(&Money::from_whole_text(limit, money.currency.code())?.minor),
+                .cmp(&Money::parse_major_units(limit, money.currency.code())?.minor),
         )
     }),
     ("age", |world, record, limit| {
@@ -108,7 +108,7 @@ pub fn not_understood<'f>(world: &World, filter: &'f str) -> Option<&'f str> {
         let limit = |name| Some(begins(&SIGNS, lower.strip_prefix(name)?)?.1);
         term.strip_prefix('@')
             .is_some_and(|name| !world.setup.team.filters.contains_key(name))
-            || limit("amount").is_some_and(|limit| Money::from_whole_text(limit, "KWD").is_none())
+            || limit("amount").is_some_and(|limit| Money::parse_major_units(limit, "KWD").is_none())
             || limit("age").is_some_and(|limit| humantime::parse_duration(limit).is_err())
             || limit("try").is_some_and(|limit| limit.parse::<u16>().is_err())
     })

@@ -1,6 +1,6 @@
 //! Marks in the record lists: setting and clearing them, their sign, and their summary line.
 
-use super::{State, matches};
+use super::{RecordsScreenState, matches};
 use crate::notice::Notice;
 use crate::out::MarkChange;
 use crate::ui::{Line, Role};
@@ -26,7 +26,7 @@ pub fn change(world: &mut World, change: MarkChange, now: Now) -> Option<Notice>
             });
         }
     };
-    let Some(record) = world.picture.record(&id).cloned() else {
+    let Some(record) = world.latest_poll.record(&id).cloned() else {
         return Some(Notice::caution(
             "This record is no longer listed, so it cannot be marked.",
             now,
@@ -54,7 +54,7 @@ pub fn sign(world: &World, id: &RecordId) -> &'static str {
     match world
         .marks
         .get(id)
-        .map(|mark| mark.standing(&world.picture))
+        .map(|mark| mark.standing(&world.latest_poll))
     {
         None => "",
         Some(MarkState::Same) => "*",
@@ -63,7 +63,7 @@ pub fn sign(world: &World, id: &RecordId) -> &'static str {
 }
 
 /// Summarises the marks, including changed and hidden ones. Returns `None` if nothing is marked.
-pub fn line(world: &World, state: &State) -> Option<Line> {
+pub fn line(world: &World, state: &RecordsScreenState) -> Option<Line> {
     if world.marks.is_empty() {
         return None;
     }
@@ -80,13 +80,14 @@ pub fn line(world: &World, state: &State) -> Option<Line> {
     let read = world
         .snapshot()
         .is_some_and(|snapshot| state.answer(snapshot).value().is_some());
-    let elsewhere = |id: &RecordId| read && row(id).is_none() && world.picture.record(id).is_some();
+    let elsewhere =
+        |id: &RecordId| read && row(id).is_none() && world.latest_poll.record(id).is_some();
     let elsewhere = world
         .marks
         .iter()
         .filter(|mark| elsewhere(&mark.target.id))
         .count();
-    for part in world.marks.changes(&world.picture) {
+    for part in world.marks.changes(&world.latest_poll) {
         line.push(Role::Caution, format!("   {part}"));
     }
     if hidden > 0 {

@@ -18,7 +18,7 @@ pub enum Sort {
 }
 
 impl Sort {
-    pub fn word(self) -> &'static str {
+    pub fn as_str(self) -> &'static str {
         match self {
             Self::Age => "AGE",
             Self::Money => "MONEY",

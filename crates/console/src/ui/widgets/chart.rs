@@ -93,7 +93,7 @@ mod tests {
             role: Role::Critical,
             scale: |value| value.to_string(),
         };
-        let words: Vec<String> = chart.lines(2).iter().map(Line::words).collect();
+        let words: Vec<String> = chart.lines(2).iter().map(Line::plain_text).collect();
         assert_eq!(words, ["     8│   ⣿", "     0│  ⣸⣿", "      └?───"]);
     }
 }

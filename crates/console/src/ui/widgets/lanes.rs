@@ -56,7 +56,7 @@ pub fn lines(lanes: &Lanes, width: usize, charset: Charset) -> Vec<Line> {
         for (nth, text) in wrap(&what, room, charset).into_iter().enumerate() {
             let start = if nth == 0 {
                 lead.clone()
-                    .and(role(entry.lane), cell(entry.lane.word(), NAME, charset))
+                    .and(role(entry.lane), cell(entry.lane.as_str(), NAME, charset))
             } else {
                 Line::plain(" ".repeat(TIME + AFTER + NAME + 4))
             };
@@ -92,8 +92,8 @@ fn missing(lane: Lane, gap: Gap, charset: Charset) -> Line {
     };
     Line::new(role, sign)
         .and(Role::Dim, cell("--:--:--", TIME + 1 + AFTER, charset))
-        .and(role, cell(lane.word(), NAME, charset))
-        .and(role, gap.word())
+        .and(role, cell(lane.as_str(), NAME, charset))
+        .and(role, gap.as_str())
 }
 
 fn cell(text: &str, width: usize, charset: Charset) -> String {

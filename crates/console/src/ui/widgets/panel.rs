@@ -64,7 +64,7 @@ fn hang(line: &Line, width: usize) -> usize {
         }
         [] | [..] => 0,
     };
-    let words = line.words();
+    let words = line.plain_text();
     if words.starts_with("ok ") {
         return 3;
     }

@@ -27,7 +27,7 @@ pub struct Column {
 
 impl Column {
     /// A column of words.
-    pub const fn words(title: &'static str, width: u16, leaves: u8) -> Self {
+    pub const fn text(title: &'static str, width: u16, leaves: u8) -> Self {
         Self {
             title,
             width,
@@ -216,12 +216,12 @@ pub fn marked(
         Form::Rows => draw(canvas, list, table, row),
         Form::Cards => cards(canvas, list, table, row),
     };
-    let said = if below > 0 {
+    let message = if below > 0 {
         format!("   {below} more below (G = last).")
     } else {
         "   More above (g = first).".to_owned()
     };
-    canvas.line(mark, &Line::new(Role::Dim, said));
+    canvas.line(mark, &Line::new(Role::Dim, message));
 }
 
 /// Returns the marker of the selected row, so that selection does not depend on colour alone.
@@ -351,8 +351,8 @@ mod tests {
     fn the_least_needed_column_leaves_first() {
         let columns = [
             Column::ids("KEY", 8, 0).up_to(12),
-            Column::words("NEXT", 8, 1),
-            Column::words("ORDER", 8, 2),
+            Column::text("NEXT", 8, 1),
+            Column::text("ORDER", 8, 2),
         ];
         assert_eq!(widths(&columns, &[20, 8, 8], 40), [12, 8, 8]);
         assert_eq!(widths(&columns, &[20, 8, 8], 20), [10, 8, 0]);
@@ -368,7 +368,7 @@ mod tests {
     fn a_column_grows_only_as_far_as_its_values_need() {
         let columns = [
             Column::ids("KEY", 8, 0).up_to(30),
-            Column::words("NEXT", 8, 1).up_to(30),
+            Column::text("NEXT", 8, 1).up_to(30),
         ];
         assert_eq!(widths(&columns, &[14, 20], 80), [14, 20]);
         assert_eq!(widths(&columns, &[3, 3], 80), [8, 8]);

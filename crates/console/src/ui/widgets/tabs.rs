@@ -158,11 +158,11 @@ mod tests {
     #[test]
     fn eight_screens_fit_at_eighty_columns() {
         let line = row(&eight("31", "1"), 1, " ");
-        let said =
+        let message =
             "[1 Overview] 2 Stuck 31 3 Unkn 12 4 409/422 5 Invar 1 6 Recon 4 7 Ticket 8 Audit";
         assert_eq!(
-            (line.words().as_str(), line.width(Charset::Unicode)),
-            (said, 80)
+            (line.plain_text().as_str(), line.width(Charset::Unicode)),
+            (message, 80)
         );
     }
 
@@ -170,14 +170,14 @@ mod tests {
     fn screens_with_nothing_to_count_lose_their_titles_first() {
         let tabs = eight("1000", "13");
         let line = row_of(&tabs, 1, " ", 1);
-        assert!(line.width(Charset::Unicode) <= 80, "{}", line.words());
+        assert!(line.width(Charset::Unicode) <= 80, "{}", line.plain_text());
         assert_eq!(
-            line.words(),
+            line.plain_text(),
             "[1 Overview] 2 Stuck 1000 3 Unkn 12 4 5 Invar 13 6 Recon 4 7 Ticket 8 Audit"
         );
         let all = row_of(&tabs, 1, " ", uncounted(&tabs).count());
         assert_eq!(
-            all.words(),
+            all.plain_text(),
             "[1 Overview] 2 Stuck 1000 3 Unkn 12 4 5 Invar 13 6 Recon 4 7 8"
         );
     }

@@ -19,7 +19,7 @@ pub(super) const JOB: Routine = Routine {
 };
 
 /// The timeout for fetching the provider's reports.
-const PATIENCE: Duration = Duration::from_secs(10);
+const REPORT_TIMEOUT: Duration = Duration::from_secs(10);
 
 #[derive(Debug, Deserialize)]
 struct Reports {
@@ -69,7 +69,7 @@ async fn pass(flow: &Flow) -> Result<JobReport, LabError> {
         .get(format!("{}/v1/settlements", gateway.base))
         .query(after.as_slice());
     let Reports { data } = asked
-        .timeout(PATIENCE)
+        .timeout(REPORT_TIMEOUT)
         .send()
         .await?
         .error_for_status()?

@@ -5,7 +5,7 @@ use axum::http::StatusCode;
 use sqlx::{PgConnection, Row};
 
 use super::facts::facts;
-use super::{Held, Intent, Records, Seen, Sql};
+use super::{ExistingRecord, Held, Intent, Records, Sql};
 use crate::service::flaw::Flaw;
 use crate::service::options::PROVIDER;
 use payments::record::RecordDetail;
@@ -40,7 +40,11 @@ impl Records {
         Ok(Some(held))
     }
 
-    pub(in crate::service) async fn see(&self, scope: &str, key: &str) -> Sql<Option<Seen>> {
+    pub(in crate::service) async fn see(
+        &self,
+        scope: &str,
+        key: &str,
+    ) -> Sql<Option<ExistingRecord>> {
         let row = sqlx::query(
             "SELECT k.fingerprint, k.status, k.response_code, k.response_body, k.attempt, p.id AS payment,
                     ceil(extract(epoch FROM k.locked_until - clock_timestamp()))::int8 AS lease_left
@@ -56,7 +60,7 @@ impl Records {
             .and_then(|code| StatusCode::from_u16(code).ok());
         let done = row.try_get::<String, _>("status")? == "done";
         let left: i64 = row.try_get("lease_left")?;
-        Ok(Some(Seen {
+        Ok(Some(ExistingRecord {
             fingerprint: row.try_get("fingerprint")?,
             done: code.zip(row.try_get("response_body")?).filter(|_| done),
             lease_left: u64::try_from(left).ok().filter(|left| *left > 0),
@@ -140,7 +144,7 @@ impl Records {
     }
 
     /// Releases an unused lease. The attempt counter is not decremented.
-    pub(in crate::service) async fn give_back(&self, held: &Held, why: &str) -> Sql<()> {
+    pub(in crate::service) async fn release_lease(&self, held: &Held, why: &str) -> Sql<()> {
         let mut tx = self.pool.begin().await?;
         let given = held.query(
             "UPDATE idempotency_keys SET locked_until = least(locked_until, clock_timestamp()), updated_at = clock_timestamp()

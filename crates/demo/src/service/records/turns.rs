@@ -22,9 +22,9 @@ const TURN: f64 = 30.0;
 const AT_ONCE: i64 = 10;
 
 impl Records {
-    /// Claims unassigned expired records, and returns all records assigned to `sweeper`, oldest
+    /// Claims unassigned expired records, and returns all records assigned to `recovery_worker`, oldest
     /// first.
-    pub(in crate::service) async fn turns(&self, sweeper: &str) -> Sql<Vec<RecordId>> {
+    pub(in crate::service) async fn turns(&self, recovery_worker: &str) -> Sql<Vec<RecordId>> {
         let mut tx = self.pool.begin().await?;
         // SKIP LOCKED skips records that another task is claiming or that a client or an operator
         // is changing.
@@ -38,7 +38,7 @@ impl Records {
              ON CONFLICT (scope, key) DO UPDATE SET sweeper = excluded.sweeper, until = excluded.until
              WHERE sweep_turns.until < clock_timestamp()",
         )
-        .bind(sweeper)
+        .bind(recovery_worker)
         .bind(TURN)
         .bind(AT_ONCE)
         .execute(&mut *tx)
@@ -52,7 +52,7 @@ impl Records {
              )
              SELECT scope, key FROM mine ORDER BY created_at, scope, key",
         )
-        .bind(sweeper)
+        .bind(recovery_worker)
         .bind(TURN)
         .fetch_all(&mut *tx)
         .await?;

@@ -190,8 +190,8 @@ async fn hostile_words_are_carried_as_they_are_and_never_into_reasons() {
         "A1\u{202e}\u{fffd}\n"
     );
     let lying = answered(404, &[], b"{\"error\":{\"code\":\"\\u001b[2J\"}}").await;
-    let said = format!("{lying:?}");
-    assert!(!said.contains("\\u{1b}"), "{said}");
+    let reported = format!("{lying:?}");
+    assert!(!reported.contains("\\u{1b}"), "{reported}");
 }
 
 #[tokio::test]
@@ -223,7 +223,7 @@ async fn decimal_amounts_follow_their_currency() {
 }
 
 #[tokio::test]
-async fn a_reason_all_look_ups_share_is_said_once() {
+async fn a_reason_all_look_ups_share_is_reported_once() {
     let server = Server::start(|_| with(401, &[], "{}")).await;
     let evidence = open(lab(), &server).lookup(&query()).await;
     let LookupOutcome::Unreachable { why, .. } = &evidence.outcome else {

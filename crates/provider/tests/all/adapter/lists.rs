@@ -16,7 +16,7 @@ fn by_key() -> Query {
 }
 
 /// Why there may be others than those that were found.
-fn open_question(evidence: &Evidence) -> &str {
+fn incomplete_reason(evidence: &Evidence) -> &str {
     match &evidence.outcome {
         LookupOutcome::Found {
             unanswered: Some(why),
@@ -62,7 +62,7 @@ async fn a_list_that_is_cut_off_leaves_others_possible() {
     .await;
     let evidence = ask(lab(), &server, &by_key()).await;
     assert_eq!(
-        (found(&evidence).len(), open_question(&evidence)),
+        (found(&evidence).len(), incomplete_reason(&evidence)),
         (4, "by key: the list was cut off after 4 pages")
     );
     assert_eq!(server.seen().len(), 4);
@@ -73,7 +73,7 @@ async fn pages_that_go_round_are_noticed() {
     let server = Server::start(|_| json(200, page(&[charge("ch_1", "failed")], "true"))).await;
     let evidence = ask(lab(), &server, &by_key()).await;
     assert_eq!(
-        open_question(&evidence),
+        incomplete_reason(&evidence),
         "by key: the provider returned the same page cursor twice"
     );
     assert_eq!(server.seen().len(), 2);

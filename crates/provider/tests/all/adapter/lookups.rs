@@ -104,7 +104,7 @@ async fn absence_by_key_is_certain_and_by_ref_it_is_not() {
 }
 
 #[tokio::test]
-async fn a_silent_part_leaves_others_possible() {
+async fn an_unanswered_part_leaves_others_possible() {
     let server = Server::start(|target| {
         if target.contains("order_id") {
             json(500, "{}")

@@ -12,7 +12,7 @@ use tokio::net::TcpListener;
 
 /// One request as the server saw it.
 #[derive(Debug, Clone)]
-pub struct Seen {
+pub struct ObservedRequest {
     pub method: String,
     pub target: String,
     pub headers: HeaderMap,
@@ -20,7 +20,7 @@ pub struct Seen {
 
 pub struct Server {
     address: String,
-    seen: Arc<Mutex<Vec<Seen>>>,
+    seen: Arc<Mutex<Vec<ObservedRequest>>>,
     task: tokio::task::JoinHandle<()>,
 }
 
@@ -62,7 +62,7 @@ impl Server {
                 .path_and_query()
                 .map_or("", |pq| pq.as_str())
                 .to_owned();
-            log.lock().unwrap().push(Seen {
+            log.lock().unwrap().push(ObservedRequest {
                 method: request.method().to_string(),
                 target: target.clone(),
                 headers: request.headers().clone(),
@@ -106,7 +106,7 @@ impl Server {
         &self.address
     }
 
-    pub fn seen(&self) -> Vec<Seen> {
+    pub fn seen(&self) -> Vec<ObservedRequest> {
         self.seen.lock().unwrap().clone()
     }
 }

@@ -226,7 +226,7 @@ async fn a_payment_that_was_never_sent_is_proven_absent() {
 }
 
 #[tokio::test]
-async fn a_decline_is_told_at_once() {
+async fn a_decline_is_reported_at_once() {
     let declined = ask(
         vec![intent("a", "requires_payment_method")],
         Api::SearchBehind,
@@ -286,7 +286,7 @@ async fn a_decline_counts_only_when_nothing_else_can_have_paid() {
 }
 
 #[tokio::test]
-async fn what_was_found_stays_when_another_question_has_no_answer() {
+async fn what_was_found_stays_when_another_query_has_no_answer() {
     let stored = Query {
         provider_ref: Some(ProviderRef::new("pi_a")),
         ..record("a")

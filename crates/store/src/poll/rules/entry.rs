@@ -58,7 +58,7 @@ impl Slice {
 
 /// A breach, with the stretch that showed it last.
 #[derive(Debug, Clone)]
-struct Seen {
+struct ObservedBreach {
     breach: Breach,
     stretch: Stretch,
     at: Instant,
@@ -94,7 +94,7 @@ pub(crate) struct Entry {
     length: Option<Seconds>,
     /// How many slices were asked.
     turns: u64,
-    seen: Vec<Seen>,
+    seen: Vec<ObservedBreach>,
     since: Option<Instant>,
     window_failed: Option<String>,
     /// When to try again, and why.
@@ -259,11 +259,12 @@ impl Entry {
         if found.is_empty() {
             return;
         }
-        self.seen.extend(found.iter().cloned().map(|breach| Seen {
-            breach,
-            stretch,
-            at,
-        }));
+        self.seen
+            .extend(found.iter().cloned().map(|breach| ObservedBreach {
+                breach,
+                stretch,
+                at,
+            }));
         let mut is_latest: Vec<bool> = {
             let mut identities = HashSet::new();
             let newest_first = self.seen.iter().rev();

@@ -55,7 +55,7 @@ impl PgStore {
             Ok(results)
         };
         let ahead = Ahead::new(requests, Then::Commit);
-        self.at_desk_with(self.options.read_within, "checking the rules", ahead, work)
+        self.read_interactive_with(self.options.read_within, "checking the rules", ahead, work)
             .await
     }
 }

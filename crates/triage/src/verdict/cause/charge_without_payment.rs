@@ -3,7 +3,7 @@
 use super::{Twice, at};
 
 pub(super) fn shows(twice: &Twice<'_, '_>) -> Option<String> {
-    twice.books.case.payments.as_ref()?;
+    twice.case_facts.case.payments.as_ref()?;
     let orphan = twice
         .standing
         .iter()

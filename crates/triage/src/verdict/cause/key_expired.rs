@@ -1,14 +1,14 @@
 //! The record had expired before the retry, so the service treated the retry as a new request.
 
 use super::{Twice, at, later};
-use crate::verdict::books::Placed;
+use crate::verdict::case_facts::Placed;
 use crate::verdict::names::PROVIDER_SKEW;
 use payments::ids::RecordId;
-use payments::time::{Instant, age, words};
+use payments::time::{Instant, age, format_duration};
 
 pub(super) fn shows(twice: &Twice<'_, '_>) -> Option<String> {
     let (key, [first, second]) = twice.same_key()?;
-    let kept = twice.books.case.retention();
+    let kept = twice.case_facts.case.retention();
     let (began, again) = gaps(twice, key, [first, second])
         .into_iter()
         .find(|(began, again)| age(*began, *again) >= kept)?;
@@ -18,7 +18,7 @@ pub(super) fn shows(twice: &Twice<'_, '_>) -> Option<String> {
         dated(began),
         dated(again),
         later(Some(began), Some(again)),
-        words(kept),
+        format_duration(kept),
     ))
 }
 

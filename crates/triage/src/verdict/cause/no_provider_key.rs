@@ -1,7 +1,7 @@
 //! The provider was called without a key, so it treated the retry as a new charge.
 
 use super::{Twice, at, later};
-use crate::verdict::books::sent;
+use crate::verdict::case_facts::sent;
 
 pub(super) fn shows(twice: &Twice<'_, '_>) -> Option<String> {
     // If each charge had its own idempotency key, a provider key would not have prevented the

@@ -3,22 +3,22 @@
 
 use super::{OWN_SKEW, Twice, at, later};
 use crate::verdict::names::PROVIDER_SKEW;
-use payments::time::{age, words};
+use payments::time::{age, format_duration};
 
 pub(super) fn shows(twice: &Twice<'_, '_>) -> Option<String> {
     let (key, [first, second]) = twice.same_key()?;
-    twice.books.case.records.as_ref()?;
+    twice.case_facts.case.records.as_ref()?;
     let Some(record) = twice.purchase.record(key) else {
         // A record that is older than the retention may simply have expired.
         let began = twice.purchase.first_use(key).or(first.seen.at)?;
-        let seen = twice.books.case.now.or(second.seen.at)?;
-        if age(began, seen) >= twice.books.case.retention() {
+        let seen = twice.case_facts.case.now.or(second.seen.at)?;
+        if age(began, seen) >= twice.case_facts.case.retention() {
             return None;
         }
         return Some(format!(
             "The record of key {key} is missing, although keys are kept for {}. The first \
              charge was at {}, and the retry at {}{} found no record of it.",
-            words(twice.books.case.retention()),
+            format_duration(twice.case_facts.case.retention()),
             at(first.seen.at),
             at(second.seen.at),
             later(first.seen.at, second.seen.at),

@@ -3,11 +3,11 @@
 
 use super::super::super::case::{PaymentRow, Transition};
 use super::{OWN_SKEW, Twice, at};
-use crate::verdict::books::Placed;
+use crate::verdict::case_facts::Placed;
 use crate::verdict::names::PROVIDER_SKEW;
 use crate::verdict::note::mentions_timeout;
 use payments::payment::PaymentStatus;
-use payments::time::{Instant, age, words};
+use payments::time::{Instant, age, format_duration};
 
 /// The maximum number of charges of one order that are examined.
 const MOST: usize = 50;
@@ -31,7 +31,7 @@ pub(super) fn shows(twice: &Twice<'_, '_>) -> Option<String> {
             (Some(failed), Some(charged)) if charged > failed => {
                 format!(
                     ", {} after we marked the payment failed",
-                    words(age(failed, charged))
+                    format_duration(age(failed, charged))
                 )
             }
             _ => ", and we marked the payment failed".to_owned(),
@@ -93,7 +93,7 @@ fn failed<'a>(
 ) -> Option<(Option<Instant>, Option<&'a str>)> {
     let id = payment.id.as_ref().map(payments::ids::PaymentId::as_str);
     let changes: &[&'a Transition] = id
-        .and_then(|id| twice.books.transitions.get(id))
+        .and_then(|id| twice.case_facts.transitions.get(id))
         .map_or(&[], Vec::as_slice);
     let marked = changes
         .iter()

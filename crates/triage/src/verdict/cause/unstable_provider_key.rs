@@ -4,7 +4,7 @@
 use std::collections::HashMap;
 
 use super::Twice;
-use crate::verdict::books::{Placed, sent};
+use crate::verdict::case_facts::{Placed, sent};
 use crate::verdict::cause::{at, later};
 use payments::ids::RecordId;
 

@@ -88,7 +88,7 @@ impl Charge {
                 taken: 0,
                 returned: 0,
             });
-            let given_back = |returned| {
+            let refunded = |returned| {
                 if returned >= taken {
                     Class::Reversed
                 } else {
@@ -127,12 +127,12 @@ impl Charge {
                     returned,
                 },
                 Turn::RefundFailed | Turn::DisputeWon => Money {
-                    class: given_back(returned),
+                    class: refunded(returned),
                     taken,
                     returned,
                 },
                 Turn::Refunded(more) => Money {
-                    class: given_back(returned + more),
+                    class: refunded(returned + more),
                     taken,
                     returned: returned + more,
                 },

@@ -9,7 +9,7 @@ use payments::ids::OrderId;
 use payments::record::RecordDetail;
 use payments::recovery::{self, Decision, Step};
 use triage::case::OrderPaid;
-use triage::inquiry::told;
+use triage::inquiry::reported;
 use triage::reply::{self, Languages};
 use triage::verdict::{Confidence, Next, Verdict};
 
@@ -39,13 +39,13 @@ const CLAIMS: &[Claim] = &[
     ("A refund for this purchase was started", |truth| {
         truth.refund_was_started()
     }),
-    ("amount was already refunded", |truth| truth.is_given_back()),
+    ("amount was already refunded", |truth| truth.is_refunded()),
     ("beyond that was already refunded", |truth| {
-        truth.is_given_back()
+        truth.is_refunded()
     }),
     (
         "was taken for this purchase was already refunded",
-        |truth| truth.is_given_back(),
+        |truth| truth.is_refunded(),
     ),
     ("Nothing is charged for this purchase now", |truth| {
         truth.is(Verdict::NotCharged)
@@ -98,7 +98,7 @@ impl Judged {
         if is.confidence == Confidence::High && !self.is_right() {
             wrongs.push(format!(
                 "HIGH and wrong: {} {:?}",
-                is.verdict.word(),
+                is.verdict.as_str(),
                 is.charges
             ));
         }
@@ -117,7 +117,7 @@ impl Judged {
             if !orders.is_empty() && !self.ever(&orders, right) {
                 wrongs.push(format!(
                     "HIGH and wrong of one order: {} {:?}",
-                    one.verdict.word(),
+                    one.verdict.as_str(),
                     one.charges
                 ));
             }
@@ -143,14 +143,14 @@ impl Judged {
     fn untrue_text(&self) -> Vec<String> {
         let text = reply::customer(&self.case, &self.triage, Languages::default().nth(0));
         let asked = self.asked();
-        let mut said = CLAIMS
+        let mut reported = CLAIMS
             .iter()
             .filter(|(words, _)| text.contains(words))
             .peekable();
-        if said.peek().is_none() {
+        if reported.peek().is_none() {
             return vec![format!("a text that the world does not know: {text}")];
         }
-        let claims: Vec<&Claim> = said.collect();
+        let claims: Vec<&Claim> = reported.collect();
         let amount = text.split("EUR ").nth(1).map(|rest| {
             let digits: String = rest
                 .chars()
@@ -199,7 +199,7 @@ impl Judged {
                     Verdict::ChargedOnce | Verdict::NotCharged | Verdict::TwoOrders
                 )
             }
-            Next::Lookup | Next::Wait | Next::HandOver => true,
+            Next::Lookup | Next::Wait | Next::Escalate => true,
         };
         (!harmless).then(|| {
             format!(
@@ -211,7 +211,7 @@ impl Judged {
 
     /// Whoever gives back what is named leaves every purchase paid, once.
     fn pays_the_order(&self) -> Option<String> {
-        let named: Vec<_> = self.triage.give_back().collect();
+        let named: Vec<_> = self.triage.to_refund().collect();
         let is = |charge: &&&Charge| named.iter().any(|one| charge.is_called(&one.charge));
         let all: Vec<usize> = (0..self.history.orders.len()).collect();
         let leaves = |truth: Truth<'_>| {
@@ -247,7 +247,7 @@ impl Judged {
                 recovery::next_step(
                     detail,
                     evidence,
-                    &told(&self.case),
+                    &reported(&self.case),
                     &self.context.holder(),
                     policy,
                     &terms,
@@ -308,7 +308,7 @@ impl Judged {
                     .at(self.history.now)
                     .is_some_and(|money| money.kept() == 0 && money.taken > 0)
             }),
-            Step::HandBack => {
+            Step::LetRetry => {
                 let order = detail.record.order.as_ref().map(OrderId::as_str);
                 let nth: Vec<usize> = (0..self.history.orders.len())
                     .filter(|nth| Some(self.history.orders[*nth].name) == order)

@@ -23,7 +23,7 @@ pub(super) enum Fault {
     /// A look-up of yesterday counts as one of now.
     StaleIsFresh,
     /// What a look-up could not ask is taken for answered.
-    SilenceIsNo,
+    NoResponseIsNo,
     /// Every order is paid once, whatever the schema says.
     AlwaysPaidOnce,
 }
@@ -35,7 +35,7 @@ pub(super) const FAULTS: [(Fault, u64); 7] = [
     (Fault::OneIdIsEnough, 1_279),
     (Fault::RefundOverlooked, 120),
     (Fault::StaleIsFresh, 737),
-    (Fault::SilenceIsNo, 1_319),
+    (Fault::NoResponseIsNo, 1_319),
     (Fault::AlwaysPaidOnce, 50),
 ];
 
@@ -125,7 +125,7 @@ impl Fault {
                 let looked = sources.keys.iter_mut().flat_map(|key| &mut key.evidence);
                 looked.for_each(|one| one.started_at = instant(now));
             }
-            Self::SilenceIsNo => outcomes(sources, |outcome| match outcome {
+            Self::NoResponseIsNo => outcomes(sources, |outcome| match outcome {
                 LookupOutcome::Found {
                     unanswered, others, ..
                 } => (*unanswered, *others) = (None, Absence::Consistent),

@@ -55,7 +55,7 @@ pub(super) enum Ids {
     /// Events and reports may use the other one.
     Two,
     /// The same, and answers name both.
-    TwoTold,
+    TwoReported,
 }
 
 /// Where the provider tells of refunds on their way, of disputes and chargebacks.
@@ -89,7 +89,7 @@ pub(super) struct Payment {
     pub key: String,
     pub made: Time,
     /// Whether our books have it at all.
-    pub booked: bool,
+    pub is_recorded: bool,
     /// When and by whom its status changed, with the charge that was stored.
     pub changes: Vec<(Time, PaymentStatus, &'static str, Option<String>)>,
     /// From when to when somebody worked on it.
@@ -150,7 +150,7 @@ impl History {
             ids: match (dice.percent(30), dice.percent(50)) {
                 (false, _) => Ids::One,
                 (true, false) => Ids::Two,
-                (true, true) => Ids::TwoTold,
+                (true, true) => Ids::TwoReported,
             },
             tells: if dice.percent(20) {
                 Tells::InEventsOnly
@@ -261,7 +261,7 @@ impl History {
             purchase,
             key: key.unwrap_or_else(|| format!("k-{}", nth + 1)),
             made: at,
-            booked: !(first && self.flaw == Flaw::RowLost),
+            is_recorded: !(first && self.flaw == Flaw::RowLost),
             changes: vec![(at, PaymentStatus::Created, "api: created", None)],
             leases: Vec::new(),
             calls: Vec::new(),
@@ -279,7 +279,7 @@ impl History {
             known.leases.last().is_some_and(|(_, until)| *until > at),
         );
         if removed.is_some_and(|removed| removed <= at)
-            || (!known.booked && !known.calls.is_empty())
+            || (!known.is_recorded && !known.calls.is_empty())
         {
             let (order, purchase, key) = (known.order, known.purchase, known.key.clone());
             *payment = self.open(order, purchase, Some(key), at);
@@ -333,10 +333,10 @@ impl History {
         ));
         let charge = self.charge(dice, nth, key, at + 1);
         let back = at + 1 + TIME_OUT;
-        let heard = charge
+        let received = charge
             .filter(|_| !dice.percent(15))
             .map(|charge| &self.charges[charge]);
-        let money = heard.and_then(|charge| Some((charge.at(back)?, charge.name.clone())));
+        let money = received.and_then(|charge| Some((charge.at(back)?, charge.name.clone())));
         let payment = &mut self.payments[nth];
         if self.flaw == Flaw::RecordRemoved && dice.percent(70) {
             payment.removed = Some(back + dice.between(1, HOUR));

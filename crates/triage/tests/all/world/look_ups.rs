@@ -238,7 +238,7 @@ impl View<'_> {
             aliases: charge
                 .alias
                 .iter()
-                .filter(|_| self.fresh || provider.ids == Ids::TwoTold)
+                .filter(|_| self.fresh || provider.ids == Ids::TwoReported)
                 .map(ProviderRef::new)
                 .collect(),
             reference: match provider.reference {
@@ -252,7 +252,7 @@ impl View<'_> {
                 .then(|| ProviderKey::new(charge.key.as_str()))
                 .filter(|_| !charge.key.is_empty()),
             class: money.class,
-            raw: money.class.word().to_lowercase(),
+            raw: money.class.as_str().to_lowercase(),
             money: ObservedMoney {
                 amount: charge.amount,
                 captured: Some(money.taken),

@@ -45,7 +45,7 @@ fn falsehood(shop: &Shop, case: &Case, triage: &Triage) -> Option<String> {
         ("refunded", shop.fate == Fate::Refunded),
     ];
     let is_the_customers = |id: &ProviderRef| paid.iter().any(|paid| shop.is_id_of(id, paid));
-    let refunds = triage.give_back().count();
+    let refunds = triage.to_refund().count();
     if !verdict_holds {
         Some(format!("the verdict is {:?}", triage.verdict))
     } else if claims
@@ -73,7 +73,7 @@ fn is_decidable(shop: &Shop) -> bool {
 fn is_right(shop: &Shop, triage: &Triage) -> bool {
     let (verdicts, next): (&[Verdict], &[Next]) = match shop.fate {
         Fate::Paid | Fate::DeclinedThenPaid => (&[Verdict::ChargedOnce], &[Next::TellCustomer]),
-        Fate::Stuck => (&[Verdict::PaidNotRecorded], &[Next::Resume, Next::HandOver]),
+        Fate::Stuck => (&[Verdict::PaidNotRecorded], &[Next::Resume, Next::Escalate]),
         Fate::PaidTwice => (&[Verdict::ChargedTwice], &[Next::RefundOne]),
         Fate::NeverSent | Fate::Declined | Fate::Refunded => {
             (&[Verdict::NotCharged], &[Next::TellCustomer])
@@ -81,10 +81,10 @@ fn is_right(shop: &Shop, triage: &Triage) -> bool {
         // Without an id or a link, an abandoned intent cannot be told from none at all.
         Fate::Abandoned => (
             &[Verdict::InDoubt, Verdict::NotCharged],
-            &[Next::HandOver, Next::TellCustomer],
+            &[Next::Escalate, Next::TellCustomer],
         ),
-        Fate::Bounced => (&[Verdict::NotCharged], &[Next::HandOver]),
-        Fate::RefundFailed => (&[Verdict::ChargedOnce], &[Next::HandOver]),
+        Fate::Bounced => (&[Verdict::NotCharged], &[Next::Escalate]),
+        Fate::RefundFailed => (&[Verdict::ChargedOnce], &[Next::Escalate]),
     };
     verdicts.contains(&triage.verdict) && next.contains(&triage.next)
 }
@@ -95,7 +95,7 @@ fn no_shop_gets_a_false_answer_and_decidable_questions_get_the_right_one() {
     let mut missed = Vec::new();
     let mut falsehoods = Vec::new();
     let mut verdicts = BTreeSet::new();
-    for seed in 0..super::HISTORIES {
+    for seed in 0..super::history_count() {
         let shop = Shop::random(&mut Dice::new(seed));
         let (case, triage) = shop.answer();
         verdicts.insert(triage.verdict);
@@ -112,13 +112,13 @@ fn no_shop_gets_a_false_answer_and_decidable_questions_get_the_right_one() {
     let right = decidable - u64::try_from(missed.len()).unwrap();
     println!(
         "{} shops, {} false answers; {right} of {decidable} decidable questions are answered right",
-        super::HISTORIES,
+        super::history_count(),
         falsehoods.len()
     );
     let first = |all: &[String]| all.iter().take(3).cloned().collect::<Vec<_>>().join("\n\n");
     assert!(falsehoods.is_empty(), "{}", first(&falsehoods));
     assert!(
-        decidable * 3 > super::HISTORIES,
+        decidable * 3 > super::history_count(),
         "only {decidable} are decidable"
     );
     assert!(right * 100 >= decidable * 95, "{}", first(&missed));

@@ -56,7 +56,7 @@ impl Payment {
     /// The status and the stored charge at a moment.
     pub(super) fn at(&self, now: Time) -> Option<(&PaymentStatus, Option<&str>)> {
         let past = || self.changes.iter().filter(|(at, ..)| *at <= now);
-        let (_, status, ..) = past().next_back().filter(|_| self.booked)?;
+        let (_, status, ..) = past().next_back().filter(|_| self.is_recorded)?;
         Some((
             status,
             past().filter_map(|(.., of)| of.as_deref()).next_back(),
@@ -64,7 +64,7 @@ impl Payment {
     }
 
     pub(super) fn has_record(&self, now: Time) -> bool {
-        self.booked
+        self.is_recorded
             && self.leases.first().is_some_and(|(at, _)| *at <= now)
             && self.removed.is_none_or(|removed| removed > now)
     }

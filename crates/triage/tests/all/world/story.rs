@@ -37,7 +37,7 @@ pub(super) fn describe(judged: &Judged) -> String {
                 "{:>8}s ago {}: {}",
                 ago(Some(one.started_at)),
                 key.id,
-                said(one)
+                reported(one)
             )
         }));
     }
@@ -149,7 +149,11 @@ fn happened(history: &History) -> Vec<String> {
             format!(
                 "{id} for {order} with {key}, purchase {}{}",
                 payment.purchase,
-                if payment.booked { "" } else { " (rolled back)" }
+                if payment.is_recorded {
+                    ""
+                } else {
+                    " (rolled back)"
+                }
             ),
         ));
         all.extend(
@@ -195,7 +199,7 @@ fn happened(history: &History) -> Vec<String> {
         .collect()
 }
 
-fn said(evidence: &Evidence) -> String {
+fn reported(evidence: &Evidence) -> String {
     match &evidence.outcome {
         LookupOutcome::Found {
             observed,

@@ -169,8 +169,8 @@ impl<'a> Truth<'a> {
                 .payments
                 .iter()
                 .filter(|payment| payment.order == self.order(charge));
-            let mut said = payments.filter_map(|payment| payment.at(self.at));
-            said.any(|(status, of)| {
+            let mut reported = payments.filter_map(|payment| payment.at(self.at));
+            reported.any(|(status, of)| {
                 *status == PaymentStatus::Succeeded && of == Some(charge.name.as_str())
             })
         };
@@ -261,7 +261,7 @@ impl Truth<'_> {
     }
 
     /// Whether something was given back.
-    pub(super) fn is_given_back(self) -> bool {
+    pub(super) fn is_refunded(self) -> bool {
         self.charges().any(|charge| {
             charge
                 .at(self.at)

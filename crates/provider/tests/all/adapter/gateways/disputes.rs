@@ -68,7 +68,7 @@ fn square_dispute(payment: &str, state: &str) -> Value {
 }
 
 /// The class of the first charge, and whether the answer says that its disputes are not known.
-fn class_and_doubt(evidence: &Evidence) -> (Class, bool) {
+fn class_and_warning(evidence: &Evidence) -> (Class, bool) {
     let hit = &found(evidence)[0];
     let caveats = hit.details.caveats.concat();
     (hit.class, caveats.contains("could not be read"))
@@ -123,7 +123,7 @@ async fn squares_disputes_are_picked_from_the_list_of_the_account() {
             ("/payments?", 200, json!({})),
         ];
         let evidence = look_up("square", &payment(Some("9")), &routes).await;
-        assert_eq!(class_and_doubt(&evidence), expected, "{second_page}");
+        assert_eq!(class_and_warning(&evidence), expected, "{second_page}");
     }
 }
 
@@ -145,7 +145,7 @@ async fn razorpays_disputes_are_found_for_a_stored_payment_and_for_a_stored_orde
                 ("?", 200, list(vec![])),
             ];
             let evidence = look_up("razorpay", &payment(Some(stored)), &routes).await;
-            assert_eq!(class_and_doubt(&evidence), (class, false), "{stored}");
+            assert_eq!(class_and_warning(&evidence), (class, false), "{stored}");
         }
     }
 }

@@ -152,7 +152,7 @@ async fn a_recent_razorpay_failure_is_pending_unless_another_attempt_paid() {
 }
 
 #[tokio::test]
-async fn codes_about_the_query_are_told_from_codes_about_the_payment() {
+async fn codes_about_the_query_are_distinguished_from_codes_about_the_payment() {
     let momo =
         |code, id| json!({"orderId": "pay_1", "amount": 2000, "transId": id, "resultCode": code});
     let mut refunded = momo(0, 7);

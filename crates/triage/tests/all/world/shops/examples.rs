@@ -53,7 +53,7 @@ fn an_unattributed_charge_is_listed_and_blocks_no_second_charge() {
     assert_says(
         &triage,
         Verdict::NotKnown,
-        Next::HandOver,
+        Next::Escalate,
         "Charge pi_0 of EUR 49.00",
     );
     assert_eq!(triage.charges, [ProviderRef::new("pi_1")]);
@@ -81,7 +81,7 @@ fn another_customers_unattributed_charge_is_listed_and_changes_nothing() {
 fn a_failed_calibration_gives_its_reason() {
     for fate in [Fate::Paid, Fate::NeverSent, Fate::Declined] {
         let (case, triage) = shop(fate, |shop| shop.access = Access::TestKey).answer();
-        assert_says(&triage, Verdict::NotKnown, Next::HandOver, "Set a live one");
+        assert_says(&triage, Verdict::NotKnown, Next::Escalate, "Set a live one");
         assert_claims_nothing(&case, &triage);
     }
 }
@@ -101,7 +101,7 @@ fn without_paid_rows_no_reply_says_not_charged() {
     assert_says(
         &shop.answer().1,
         Verdict::NotKnown,
-        Next::HandOver,
+        Next::Escalate,
         "does not know pi_0",
     );
 }
@@ -112,7 +112,7 @@ fn an_abandoned_intent_is_to_be_cancelled_and_a_recent_one_is_waited_for() {
     assert_says(
         &triage,
         Verdict::InDoubt,
-        Next::HandOver,
+        Next::Escalate,
         "Cancel it at the provider",
     );
 
@@ -135,7 +135,7 @@ fn a_paid_row_without_money_is_stated_plainly() {
     assert_says(
         &bounced,
         Verdict::NotCharged,
-        Next::HandOver,
+        Next::Escalate,
         "is paid, but no money was received",
     );
     assert_eq!(bounced.confidence, Confidence::High);
@@ -151,13 +151,13 @@ fn a_paid_row_without_money_is_stated_plainly() {
     assert_says(
         &without_money(Class::Failed),
         Verdict::NotCharged,
-        Next::HandOver,
+        Next::Escalate,
         "no money was received",
     );
     assert_says(
         &without_money(Class::Authorised),
         Verdict::InDoubt,
-        Next::HandOver,
+        Next::Escalate,
         "expires at",
     );
     assert_says(
@@ -169,7 +169,7 @@ fn a_paid_row_without_money_is_stated_plainly() {
 }
 
 #[test]
-fn a_won_dispute_a_failed_refund_and_a_repeated_refund_are_told_as_such() {
+fn a_won_dispute_a_failed_refund_and_a_repeated_refund_are_reported_as_such() {
     let paid = shop(Fate::Paid, |_| {});
     let won = with_charge(&paid, |charge| {
         charge.details.dispute = Some(DisputeState::Won);
@@ -185,7 +185,7 @@ fn a_won_dispute_a_failed_refund_and_a_repeated_refund_are_told_as_such() {
     assert_says(
         &failed,
         Verdict::ChargedOnce,
-        Next::HandOver,
+        Next::Escalate,
         "did not get this money",
     );
 
@@ -202,7 +202,7 @@ fn a_won_dispute_a_failed_refund_and_a_repeated_refund_are_told_as_such() {
     assert_says(
         &repeated,
         Verdict::ChargedOnce,
-        Next::HandOver,
+        Next::Escalate,
         "sent twice",
     );
     assert!(repeated.because.iter().any(|line| line.contains("re_b")));
@@ -229,7 +229,7 @@ fn the_customers_other_order_of_the_same_minutes_comes_up() {
     assert_says(
         &taken,
         Verdict::ChargedOnce,
-        Next::HandOver,
+        Next::Escalate,
         "order SO-1001",
     );
     assert_eq!(taken.charges, [ProviderRef::new("pi_0")]);
@@ -253,7 +253,7 @@ fn a_bank_transfer_is_named_and_a_cancelled_one_does_not_block_the_card() {
     assert_says(
         &answer(Fate::NeverSent),
         Verdict::NotKnown,
-        Next::HandOver,
+        Next::Escalate,
         "method banktransfer",
     );
     assert_says(

@@ -1,0 +1,405 @@
+//! The wording for retry requests. The record page, the result page, the NEXT column, the Overview
+//! and the audit log all use it.
+
+use crate::decision;
+use crate::screen::record::next_lines;
+use crate::sides::{Meant, sides};
+use crate::ui::widgets::rows::not_known;
+use crate::ui::{Line, Role, Span};
+use crate::world::World;
+use crate::world::retry_requests::ObservedRetry;
+use guard::approval::{
+    CameOf, ResumeRequest, ResumeState, WAITING_FOR_SERVICE, decision_result, retry_result,
+};
+use monitor::snapshot::Snapshot;
+use payments::ids::{RecordId, ResumeId};
+use payments::time::{Now, Seconds, age, clock, format_duration, until};
+
+/// The number of requests that the audit screen lists.
+const LISTED: usize = 5;
+
+/// Describes the state of a record's newest request in up to three lines.
+pub fn state_lines(world: &World, id: &RecordId, now: Now) -> Vec<Line> {
+    world
+        .retry_requests
+        .get(id)
+        .map_or_else(Vec::new, |seen| lines_of(world, seen, now))
+}
+
+/// Describes the request that was made after `before`, or says that it has not been read yet.
+pub fn made_lines(
+    world: &World,
+    id: &RecordId,
+    before: Option<ResumeId>,
+    width: usize,
+    now: Now,
+) -> Vec<Line> {
+    let Some(seen) = world
+        .retry_requests
+        .get(id)
+        .filter(|seen| Some(seen.request.number) > before)
+    else {
+        return vec![not_known(
+            "the state of the request",
+            "no poll has returned it yet",
+        )];
+    };
+    let mut lines = lines_of(world, seen, now);
+    lines.extend(came_of_lines(world, id, width, now));
+    if seen.request.state == ResumeState::Unanswered {
+        lines.extend(next_lines(world, id, now));
+    }
+    if seen.request.waits_for_service() {
+        lines.extend(decision::instruction_lines(world, id, now));
+        lines.extend(decision::advice_line(world, id));
+    } else if seen.request.state.is_open() {
+        lines.push(Line::new(
+            Role::Dim,
+            "   You can close this page. A notice appears when the request ends, and the \
+             record shows the result too.",
+        ));
+    }
+    lines
+}
+
+fn lines_of(world: &World, seen: &ObservedRetry, now: Now) -> Vec<Line> {
+    let Some(why) = world.retry_data_warning(seen, now) else {
+        return known_lines(world, &seen.request, now);
+    };
+    let last = format!(
+        "{} at {}",
+        state_label(seen.request.state),
+        clock(seen.read_at)
+    );
+    let risk = if seen.request.is_retry() {
+        " It may be charging."
+    } else {
+        ""
+    };
+    vec![
+        Line::new(Role::Unknown, " ? Released to the service, state NOT KNOWN")
+            .then(format!("  {}: {why}.", seen.request.number)),
+        Line::plain(format!("   Last seen {last}.{risk} Do not charge by hand.")),
+    ]
+}
+
+fn known_lines(world: &World, request: &ResumeRequest, now: Now) -> Vec<Line> {
+    if !request.is_retry() {
+        return decision::state_lines(request, world.db_now(now));
+    }
+    let (at, number) = (world.db_now(now), request.number);
+    let (worker, ago) = (
+        request.worker.as_deref().unwrap_or("a recoverer"),
+        format_duration(age(request.at, at)),
+    );
+    let detail = request
+        .detail
+        .as_deref()
+        .map_or_else(String::new, |detail| format!(": {detail}"));
+    let end = || {
+        format!(
+            "until {} ({} left)",
+            clock(request.not_after),
+            format_duration(until(request.not_after, at))
+        )
+    };
+    match request.state {
+        ResumeState::Waiting => vec![
+            Line::new(Role::Info, format!(" i Released for retry {ago} ago")).then(format!(
+                "  {number} by {}: waiting for the recoverer, {}.",
+                request.operator,
+                end()
+            )),
+        ],
+        ResumeState::Unanswered => vec![
+            Line::new(Role::Caution, " ! NOT CLAIMED").then(format!(
+                "  {number} was released for retry {ago} ago by {}. No recoverer has claimed it; \
+                 it is open {}.",
+                request.operator,
+                end()
+            )),
+            Line::plain(format!("   {}", whom_to_call(world, now))),
+        ],
+        ResumeState::Taken
+            if world
+                .record(&request.id)
+                .is_some_and(|record| !record.lease.is_live(at)) =>
+        {
+            vec![
+                Line::new(Role::Unknown, format!(" ? Released for retry {ago} ago")).then(format!(
+                    "  {number}: {worker} claimed it {} ago. Its lease expired, and it has \
+                 reported no result.",
+                    format_duration(age(request.state_at, at))
+                )),
+                Line::plain(
+                    "   The worker may have crashed after charging. Do not charge by hand.",
+                ),
+            ]
+        }
+        ResumeState::Taken => vec![
+            Line::new(Role::Info, format!(" i Released for retry {ago} ago")).then(format!(
+                "  {number}: {worker} claimed it {} ago and may be CHARGING now.",
+                format_duration(age(request.state_at, at))
+            )),
+            Line::plain("   The retry cannot be withdrawn any more. Do not charge by hand."),
+        ],
+        ResumeState::Finished if request.worker.is_none() => {
+            vec![Line::new(Role::Good, "ok FINISHED").then(format!(
+                "  {number}: your tables show that the payment has ended."
+            ))]
+        }
+        ResumeState::Finished => vec![Line::new(Role::Good, "ok FINISHED").then(format!(
+            "  {number}, by {worker} at {}{detail}",
+            clock(request.state_at)
+        ))],
+        ResumeState::Refused => vec![
+            Line::new(Role::Caution, " ! The recoverer REFUSED it").then(format!(
+                "  {number}, {worker} at {}{detail}",
+                clock(request.state_at)
+            )),
+            Line::plain("   Look the payment up to find the next step: press a, then l."),
+        ],
+        ResumeState::Withdrawn => vec![Line::new(
+            Role::Dim,
+            format!(
+                "   Retry request {number} was withdrawn by {worker} at {}{detail}",
+                clock(request.state_at)
+            ),
+        )],
+        ResumeState::Expired if request.worker.is_some() => vec![
+            Line::new(Role::Unknown, " ? Released for retry, result NOT KNOWN").then(format!(
+                "  {number}: {worker} claimed it and reported no result by {}.",
+                clock(request.not_after)
+            )),
+            Line::plain("   The customer may have been charged. To look it up, press a, then l."),
+        ],
+        ResumeState::Expired => vec![
+            Line::new(Role::Caution, " ! EXPIRED UNCLAIMED").then(format!(
+                "  {number} was open until {} and can no longer be claimed.",
+                clock(request.not_after)
+            )),
+            Line::plain(
+                "   Look the payment up (press a, then l). Then let the service retry again, or \
+             escalate.",
+            ),
+        ],
+    }
+}
+
+/// Says when the recoverer was last active, and whom to call about it.
+fn whom_to_call(world: &World, now: Now) -> String {
+    let snapshot = world.latest_poll.snapshot();
+    let changes = snapshot
+        .and_then(|s| s.changes.value())
+        .map(Vec::as_slice)
+        .unwrap_or_default();
+    let switched = changes
+        .iter()
+        .filter(|change| change.kind == "recoverer")
+        .max_by_key(|change| change.at);
+    let ran = snapshot
+        .and_then(|s| s.recoverer.value())
+        .and_then(|r| Some((r.last_at?, r.last_what.clone()?)));
+    let at = world.db_now(now);
+    let (last, whom) = match (switched, ran) {
+        (Some(change), ran) if ran.as_ref().is_none_or(|(last, _)| change.at >= *last) => {
+            (Some((change.at, change.what.clone())), change.who.clone())
+        }
+        (_, ran) => (ran, None),
+    };
+    let last = last.map_or_else(
+        || "No activity of the recoverer was seen.".to_owned(),
+        |(when, what)| {
+            format!(
+                "The recoverer last reported {} ago: {what}.",
+                format_duration(age(when, at))
+            )
+        },
+    );
+    let whom = whom.unwrap_or_else(|| "whoever runs it".to_owned());
+    format!("{last} Call {whom}.")
+}
+
+/// Compares what the recoverer was asked to do with the record as it is now.
+pub fn came_of_lines(world: &World, id: &RecordId, width: usize, now: Now) -> Vec<Line> {
+    let Some(seen) = world.retry_requests.get(id) else {
+        return Vec::new();
+    };
+    let request = &seen.request;
+    // A request that nobody claimed has no result to verify.
+    let came_to_something = match request.state {
+        // A decision that nobody took is finished only because the rows agree with it.
+        ResumeState::Finished => request.is_retry() || request.worker.is_some(),
+        ResumeState::Refused => true,
+        ResumeState::Expired => request.worker.is_some(),
+        ResumeState::Waiting
+        | ResumeState::Unanswered
+        | ResumeState::Taken
+        | ResumeState::Withdrawn => false,
+    };
+    if !came_to_something || world.retry_data_warning(seen, now).is_some() {
+        return Vec::new();
+    }
+    let Some(after) = world
+        .records
+        .get(id)
+        .filter(|facts| facts.at >= request.state_at)
+    else {
+        let why = world.trouble_of(id).unwrap_or("it is being read again");
+        return vec![not_known("the record's current state", why)];
+    };
+    let (title, results) = if request.is_retry() {
+        ("ASKED OF THE RECOVERER", retry_result(request, after))
+    } else {
+        ("ASKED OF YOUR SERVICE", decision_result(request, after))
+    };
+    let rows: Vec<_> = results
+        .into_iter()
+        .map(|CameOf { asked, reported }| (asked, reported))
+        .collect();
+    let meant = if request.state == ResumeState::Finished {
+        Meant::Done
+    } else {
+        Meant::NotDone
+    };
+    sides(title, &rows, meant, width)
+}
+
+/// Returns the text that replaces the step in the NEXT column while a request is open.
+pub fn next_step_label(world: &World, id: &RecordId, now: Now) -> Option<Span> {
+    let seen = world.retry_requests.get(id)?;
+    let span = |role: Role, text: String| Some(Span { role, text });
+    if world.retry_data_warning(seen, now).is_some() {
+        return span(Role::Unknown, "released ?".to_owned());
+    }
+    if seen.request.waits_for_service() {
+        return span(Role::Info, WAITING_FOR_SERVICE.to_owned());
+    }
+    let at = world.db_now(now);
+    match seen.request.state {
+        ResumeState::Waiting => span(
+            Role::Info,
+            format!("released {}", short(age(seen.request.at, at))),
+        ),
+        ResumeState::Unanswered => span(
+            Role::Caution,
+            format!("UNCLAIMED {}", short(age(seen.request.at, at))),
+        ),
+        ResumeState::Taken => span(
+            Role::Info,
+            format!("claimed {}", short(age(seen.request.state_at, at))),
+        ),
+        ResumeState::Finished
+        | ResumeState::Refused
+        | ResumeState::Withdrawn
+        | ResumeState::Expired => None,
+    }
+}
+
+/// Returns the name of a state on screen. Two differ from the names that SQL functions return.
+fn state_label(state: ResumeState) -> &'static str {
+    match state {
+        ResumeState::Taken => "claimed",
+        ResumeState::Unanswered => "unclaimed",
+        ResumeState::Waiting
+        | ResumeState::Finished
+        | ResumeState::Refused
+        | ResumeState::Withdrawn
+        | ResumeState::Expired => state.as_str(),
+    }
+}
+
+/// Formats a duration with a single unit, because the column is narrow.
+fn short(length: Seconds) -> String {
+    match length.0 {
+        0..60 => format!("{}s", length.0),
+        60..3_600 => format!("{}m", length.0 / 60),
+        _ => format!("{}h", length.0 / 3_600),
+    }
+}
+
+/// Summarises the open retry requests in one line, if there are any.
+pub fn overview_line(world: &World, snapshot: &Snapshot, now: Now) -> Option<Line> {
+    let open: Vec<&ResumeRequest> = snapshot
+        .resumes
+        .value()?
+        .iter()
+        .filter(|one| one.is_retry() && one.state.is_open())
+        .collect();
+    let oldest = open.iter().map(|one| one.at).min()?;
+    let many = |state: ResumeState| open.iter().filter(|one| one.state == state).count();
+    let parts = [
+        (many(ResumeState::Unanswered), "NOT CLAIMED"),
+        (many(ResumeState::Waiting), "waiting"),
+        (many(ResumeState::Taken), "claimed, may be charging"),
+    ];
+    let parts: Vec<String> = parts
+        .iter()
+        .filter(|(count, _)| *count > 0)
+        .map(|(count, word)| format!("{count} {word}"))
+        .collect();
+    let (sign, role) = if many(ResumeState::Unanswered) > 0 {
+        (" !", Role::Caution)
+    } else {
+        ("  ", Role::Dim)
+    };
+    let oldest = format_duration(age(oldest, world.db_now(now)));
+    Some(
+        Line::new(role, format!("{sign} released for retry "))
+            .then(format!("{} · oldest {oldest} (tab 8)", parts.join(" · "))),
+    )
+}
+
+/// Lists the requests of the last day for the audit screen, open ones first.
+pub fn list_lines(world: &World, now: Now) -> Vec<Line> {
+    let mut all: Vec<&ObservedRetry> = world.retry_requests.newest_first().collect();
+    all.sort_by_key(|seen| !seen.request.state.is_open());
+    let at = world.db_now(now);
+    let mut lines: Vec<Line> = all
+        .iter()
+        .take(LISTED)
+        .map(|seen| {
+            let request = &seen.request;
+            let warning = world.retry_data_warning(seen, now).is_some();
+            let (sign, role) = match request.state {
+                _ if warning => (" ?", Role::Unknown),
+                ResumeState::Expired if request.worker.is_some() => (" ?", Role::Unknown),
+                ResumeState::Unanswered | ResumeState::Refused | ResumeState::Expired => {
+                    (" !", Role::Caution)
+                }
+                ResumeState::Waiting | ResumeState::Taken => (" i", Role::Info),
+                ResumeState::Finished => ("ok", Role::Good),
+                ResumeState::Withdrawn => ("  ", Role::Normal),
+            };
+            let state = if warning {
+                format!("{}?", state_label(request.state))
+            } else if request.waits_for_service() && request.worker.is_none() {
+                WAITING_FOR_SERVICE.to_owned()
+            } else {
+                state_label(request.state).to_owned()
+            };
+            let by = request
+                .worker
+                .as_ref()
+                .map_or_else(String::new, |worker| format!(" by {worker}"));
+            let what = if request.is_retry() {
+                "released for retry".to_owned()
+            } else {
+                format!("{}, decided", request.task())
+            };
+            Line::new(role, format!("{sign} {} {state}", request.number)).then(format!(
+                "{by}, {}: {}, {what} by {}",
+                format_duration(age(request.state_at, at)),
+                request.id,
+                request.operator
+            ))
+        })
+        .collect();
+    if let Some(more) = all.len().checked_sub(LISTED).filter(|more| *more > 0) {
+        lines.push(Line::new(
+            Role::Dim,
+            format!("   {more} more requests went to the service in the last day."),
+        ));
+    }
+    lines
+}

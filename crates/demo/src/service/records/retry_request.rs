@@ -1,0 +1,194 @@
+//! The recoverer's calls to the functions of schema `unstuck`.
+//!
+//! `docs/recoverer.md` describes them for a team that writes its own recoverer.
+
+use serde_json::Value;
+use sqlx::Row;
+
+use super::facts::facts;
+use super::{Held, Records, Sql};
+use payments::evidence::{Absence, Evidence, LookupOutcome};
+use payments::ids::{EvidenceId, Operator, ProviderName, RecordId};
+use payments::record::RecordDetail;
+use payments::time::Instant;
+
+/// An operator's request to retry a record.
+#[derive(Debug, Clone, sqlx::FromRow)]
+pub(in crate::service) struct RetryRequest {
+    /// Its row in `unstuck.decision`.
+    pub(in crate::service) id: i64,
+    scope: String,
+    key: String,
+    /// The record's attempt when the retry was requested. Claiming the request increments it.
+    pub(in crate::service) attempt: i64,
+    pub(in crate::service) not_after: Instant,
+    /// The worker that claimed the request, or `None` while it is unclaimed.
+    pub(in crate::service) worker: Option<String>,
+}
+
+impl RetryRequest {
+    pub(in crate::service) fn record(&self) -> RecordId {
+        RecordId::new(&self.scope, &self.key)
+    }
+}
+
+/// The result of claiming a retry request.
+#[derive(Debug)]
+pub(in crate::service) enum Take {
+    /// The request was claimed. This holds the record as it was before the claim, and the new
+    /// lease.
+    Taken(Box<(RecordDetail, Held)>),
+    /// Another worker holds the record or the log. The request still waits.
+    Later,
+    /// The request can never be claimed, and why.
+    Refused(String),
+}
+
+/// The outcome of a retry request.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, strum::IntoStaticStr)]
+#[strum(serialize_all = "snake_case")]
+pub(in crate::service) enum Ending {
+    /// The record is done.
+    Finished,
+    /// The record is not done, and this recoverer does nothing more about it.
+    Refused,
+}
+
+impl Ending {
+    pub(in crate::service) fn as_str(self) -> &'static str {
+        self.into()
+    }
+}
+
+impl Records {
+    /// Whether schema `unstuck` is installed and this database user may serve retry requests.
+    pub(in crate::service) async fn may_serve(&self) -> Sql<bool> {
+        sqlx::query_scalar(
+            "SELECT coalesce((SELECT has_schema_privilege(n.oid, 'USAGE') AND has_function_privilege(p.oid, 'EXECUTE')
+               FROM pg_namespace n JOIN pg_proc p ON p.pronamespace = n.oid
+               WHERE n.nspname = 'unstuck' AND p.proname = 'recoverer_take'), false)",
+        )
+        .fetch_one(&self.pool)
+        .await
+    }
+
+    /// Lists the unclaimed retry requests, oldest first.
+    pub(in crate::service) async fn waiting(&self) -> Sql<Vec<RetryRequest>> {
+        let waiting = "SELECT id, scope, key, attempt, NULL::text AS worker, not_after FROM unstuck.recoverer_waiting()";
+        sqlx::query_as(waiting).fetch_all(&self.pool).await
+    }
+
+    /// Lists the retry requests that this login claimed but did not close, because the worker was
+    /// killed or a response was lost.
+    pub(in crate::service) async fn unfinished(&self) -> Sql<Vec<RetryRequest>> {
+        let unfinished =
+            "SELECT id, scope, key, attempt, worker, not_after FROM unstuck.recoverer_unfinished()";
+        sqlx::query_as(unfinished).fetch_all(&self.pool).await
+    }
+
+    /// Returns the results of the look-ups that a retry request is based on.
+    pub(in crate::service) async fn looked_up(&self, id: i64) -> Sql<Vec<Evidence>> {
+        let rows = sqlx::query(
+            "SELECT id, operator, provider, started_at, outcome, definitive, observed FROM unstuck.recoverer_evidence($1)",
+        );
+        rows.bind(id)
+            .fetch_all(&self.pool)
+            .await?
+            .iter()
+            .map(evidence)
+            .collect()
+    }
+
+    /// Claims a retry request and takes the lease of its attempt, in one transaction.
+    pub(in crate::service) async fn claim_retry_request(&self, wanted: &RetryRequest) -> Sql<Take> {
+        let mut tx = self.pool.begin().await?;
+        let (outcome, why): (String, Option<String>) =
+            sqlx::query_as("SELECT outcome, why FROM unstuck.recoverer_take($1, $2)")
+                .bind(wanted.id)
+                .bind(&self.who)
+                .fetch_one(&mut *tx)
+                .await?;
+        if outcome != "taken" {
+            tx.commit().await?;
+            return Ok(if outcome == "conflict" {
+                Take::Later
+            } else {
+                Take::Refused(why.unwrap_or_default())
+            });
+        }
+        // The function has locked the record and its payments. Read them before taking the lease.
+        let before = facts(&mut tx, &wanted.record()).await?;
+        let held = match i32::try_from(wanted.attempt) {
+            Ok(attempt) => {
+                self.take_in(&mut tx, &wanted.scope, &wanted.key, attempt)
+                    .await?
+            }
+            Err(_) => None,
+        };
+        let Some((before, mut held)) = before.zip(held) else {
+            tx.rollback().await?;
+            return Ok(Take::Later);
+        };
+        tx.commit().await?;
+        held.not_after = Some(wanted.not_after);
+        Ok(Take::Taken(Box::new((before, held))))
+    }
+
+    /// Closes a retry request. Returns `done`, `refused`, or `conflict` if the audit log is busy.
+    pub(in crate::service) async fn close_retry_request(
+        &self,
+        ended: &RetryRequest,
+        how: Ending,
+        detail: &str,
+    ) -> Sql<String> {
+        sqlx::query_scalar("SELECT outcome FROM unstuck.recoverer_close($1, $2, $3, $4)")
+            .bind(ended.id)
+            .bind(ended.worker.as_ref().unwrap_or(&self.who))
+            .bind(how.as_str())
+            .bind(detail)
+            .fetch_one(&self.pool)
+            .await
+    }
+}
+
+fn evidence(row: &sqlx::postgres::PgRow) -> Sql<Evidence> {
+    let outcome: String = row.try_get("outcome")?;
+    let definitive: bool = row.try_get("definitive")?;
+    let observed: Value = row.try_get("observed")?;
+    let why = String::new();
+    let outcome = match outcome.as_str() {
+        // Evidence that cannot be parsed proves neither a charge nor its absence.
+        "found" => serde_json::from_value(observed).map_or_else(
+            |error| LookupOutcome::Unreachable {
+                why: error.to_string(),
+                retry_after_s: None,
+            },
+            |observed| LookupOutcome::Found {
+                observed,
+                unanswered: None,
+                others: Absence::Consistent,
+            },
+        ),
+        "not_found" if definitive => LookupOutcome::NotFound {
+            absence: Absence::Consistent,
+            why,
+        },
+        "not_found" => LookupOutcome::NotFound {
+            absence: Absence::MayHaveMissed,
+            why,
+        },
+        _ => LookupOutcome::Unreachable {
+            why,
+            retry_after_s: None,
+        },
+    };
+    Ok(Evidence {
+        id: Some(EvidenceId(row.try_get("id")?)),
+        operator: Operator::new(row.try_get::<String, _>("operator")?),
+        provider: ProviderName::new(row.try_get::<String, _>("provider")?),
+        started_at: row.try_get("started_at")?,
+        outcome,
+        steps: Vec::new(),
+        disputed: None,
+    })
+}

@@ -1,0 +1,131 @@
+//! The fixed set of queries that the console sends to a database.
+
+use strum::IntoEnumIterator as _;
+
+use super::profile::Installed;
+use triage::verdict::Cause;
+
+/// A query of the console. Its SQL is in `<word>.sql`.
+#[derive(
+    Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, strum::EnumIter, strum::IntoStaticStr,
+)]
+#[strum(serialize_all = "snake_case", prefix = "get_")]
+pub enum NamedQuery {
+    /// One line per signal and currency.
+    Pulse,
+    /// A checksum of the rows that the signals count.
+    Checksum,
+    Stuck,
+    /// The oldest unresolved payments.
+    Unknown,
+    /// Requests per minute since a watermark.
+    Rates,
+    RatesStart,
+    /// How many payments were made since a time.
+    Made,
+    Providers,
+    Recoverer,
+    Offenders,
+    Record,
+    /// The operations that send some provider keys.
+    KeyOwners,
+    /// The newest paid payments, for calibration.
+    Paid,
+    /// The rows that a provider's charges belong to.
+    Owners,
+    /// The values under which a provider knows some payments.
+    SentNames,
+    Evidence,
+    /// Everything known about one record in time order.
+    Timeline,
+    /// Any id a person may have.
+    Find,
+    /// Payments of an amount within a time.
+    FindPaid,
+    /// The payments that a provider's charges belong to.
+    Booked,
+    /// The paid payments of a time.
+    PaidRows,
+    /// The newest unfinished payments that store a provider's id.
+    OpenRows,
+    /// The payment methods and provider accounts in use.
+    RowGroups,
+    /// Which findings an operator has acknowledged.
+    Acknowledged,
+    /// What live reconciliation stored after its last round.
+    LiveState,
+    /// The rows about an order, for a support case.
+    Case,
+    /// Who else, for one cause of a double charge. There is none for [`Cause::Unknown`].
+    #[strum(disabled)]
+    Others(Cause),
+    Changes,
+    /// The newest rows of the action log.
+    Log,
+    /// The action log whole, as its hash chain is over it.
+    Chain,
+    Outcome,
+    /// What earlier runs of a plan have done.
+    Applied,
+    /// The actions of a time or a ticket, for an incident report.
+    Actions,
+    /// Where we are, as the database knows it.
+    Environment,
+    /// Rights beyond what the console needs.
+    Rights,
+    HandedOver,
+    Reports,
+    /// The breaks between settlement reports and our database.
+    Breaks,
+    /// Pending and recent approval requests.
+    Approvals,
+    /// Decisions that were left to the service, and what became of them.
+    Requests,
+}
+
+impl NamedQuery {
+    /// Every query of the console.
+    pub fn all() -> impl Iterator<Item = Self> {
+        Self::iter().chain(Cause::shown().map(Self::Others))
+    }
+
+    /// The name of its file, without `.sql`.
+    pub fn as_str(self) -> &'static str {
+        if let Self::Others(cause) = self {
+            cause.query()
+        } else {
+            self.into()
+        }
+    }
+
+    /// Whether it may return so many rows that it gets the time of an audit.
+    pub fn is_long(self) -> bool {
+        matches!(
+            self,
+            Self::Chain | Self::Applied | Self::Actions | Self::Approvals
+        )
+    }
+
+    /// How much of schema `unstuck` it reads.
+    pub fn needs(self) -> Installed {
+        if matches!(self, Self::Requests | Self::Acknowledged | Self::LiveState) {
+            Installed::Current
+        } else if matches!(self, Self::Reports | Self::Breaks) {
+            Installed::Reports
+        } else if matches!(self, Self::Evidence | Self::HandedOver | Self::Approvals) {
+            Installed::Log
+        } else if matches!(
+            self,
+            Self::Log
+                | Self::Chain
+                | Self::Outcome
+                | Self::Applied
+                | Self::Actions
+                | Self::Environment
+        ) {
+            Installed::LogOnly
+        } else {
+            Installed::No
+        }
+    }
+}

@@ -1,0 +1,496 @@
+//! Groups the rows of a case into purchases, and links each charge to its key, payment and order.
+
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
+
+use super::charge_state::{self, ChargeState, Contradiction, MergedCharge, Source};
+use super::names::{Kinds, Names, PROVIDER_SKEW, kinds};
+use super::place::{Index, Owner, Place};
+use super::same_purchase::words_of;
+use crate::case::{
+    AttemptState, Case, Charge, Coverage, KeyRecord, PaymentRow, RecordStep, Request, Transition,
+    Webhook, is_keyless,
+};
+use payments::ids::{OrderId, RecordId, Scope};
+use payments::payment::PaymentStatus;
+use payments::time::Instant;
+
+/// A purchase: one order of one client, or one key if there is no order.
+#[derive(Debug, Default)]
+pub(super) struct Purchase<'a> {
+    /// The name used in sentences: `order A1`.
+    pub name: String,
+    pub order: Option<String>,
+    pub order_code: Option<&'a OrderId>,
+    pub scope: Option<&'a str>,
+    pub charges: Vec<Placed<'a>>,
+    pub payments: Vec<&'a PaymentRow>,
+    /// Its payments that involve no provider. They are not in `payments`.
+    pub other_methods: Vec<&'a PaymentRow>,
+    /// The state of those attempts that are known to have taken no money.
+    pub attempts: BTreeMap<RecordId, AttemptState>,
+    pub keys: BTreeSet<RecordId>,
+    pub records: Vec<&'a KeyRecord>,
+    /// The requests of its keys, or for its order.
+    pub requests: Vec<&'a Request>,
+    /// Its payments that store the provider id of another purchase's charge, each with that charge.
+    pub claims: Vec<(&'a PaymentRow, String)>,
+    /// Indexes into `charges`, by provider id and by payment.
+    by_name: HashMap<String, usize>,
+    by_payment: HashMap<*const PaymentRow, usize>,
+}
+
+/// A charge, with the key and payment that it belongs to.
+#[derive(Debug, Clone)]
+pub(super) struct Placed<'a> {
+    pub seen: MergedCharge<'a>,
+    /// Our idempotency key for the charge, if it can be determined.
+    pub key: Option<RecordId>,
+    /// The payment that records it.
+    pub payment: Option<&'a PaymentRow>,
+    /// Whether it is a hold whose capture is listed under another id.
+    pub is_authorisation: bool,
+}
+
+impl Placed<'_> {
+    /// Returns the charge's key, unless it is the placeholder for a payment without a key.
+    pub(super) fn idempotency_key(&self) -> Option<&RecordId> {
+        self.key.as_ref().filter(|key| !is_keyless(key))
+    }
+}
+
+#[derive(Debug)]
+pub(super) struct CaseFacts<'a> {
+    pub case: &'a Case,
+    pub purchases: Vec<Purchase<'a>>,
+    /// The ids that name the same charge.
+    pub names: Names<'a>,
+    /// Changes by payment, in time order.
+    pub transitions: BTreeMap<&'a str, Vec<&'a Transition>>,
+    /// The contradictions among the rows.
+    pub contradictions: Vec<Contradiction>,
+    /// Refund and dispute events whose charge is not known.
+    pub loose_events: Vec<&'a Webhook>,
+}
+
+pub(super) fn sort(case: &Case) -> CaseFacts<'_> {
+    let mut contradictions = Vec::new();
+    let mut names = Names::new(case);
+    let mut loose_events = Vec::new();
+    let seen = charge_state::all(case, &mut names, &mut contradictions, &mut loose_events);
+    let payments = distinct(
+        case.payments.as_deref().unwrap_or_default(),
+        &mut contradictions,
+    );
+    let index = Index::new(case, &names, &payments);
+    let mut purchases: BTreeMap<Place, Purchase<'_>> = BTreeMap::new();
+
+    for payment in &payments {
+        let purchase = purchases.entry(index.payment(payment)).or_default();
+        purchase.set_scope(payment.scope.as_ref());
+        purchase.keys.extend(payment.record_id());
+        purchase.order_code = purchase.order_code.max(payment.order_code.as_ref());
+        if payment.coverage == Some(Coverage::OtherMethod) {
+            purchase.other_methods.push(payment);
+        } else {
+            purchase.payments.push(payment);
+        }
+    }
+    for request in case.requests.as_deref().unwrap_or_default() {
+        let id = request.record_id();
+        let at = match (&id, &request.order) {
+            (_, Some(order)) => index.order(order, request.scope.as_ref()),
+            (Some(id), None) => index.key(id),
+            (None, None) => continue,
+        };
+        let purchase = purchases.entry(at).or_default();
+        purchase.set_scope(request.scope.as_ref());
+        purchase.keys.extend(id);
+        purchase.requests.push(request);
+    }
+    let mut orders = purchases.keys().filter(|at| matches!(at, Place::Order(..)));
+    let only_order = match (orders.next(), orders.next()) {
+        (Some(Place::Order(scope, order)), None) => Some((scope.clone(), order.clone())),
+        _ => None,
+    };
+    for record in case.records.as_deref().unwrap_or_default() {
+        let Some(id) = record.record_id() else {
+            continue;
+        };
+        let at = match (index.key(&id), &only_order) {
+            // If the case has only one order, records of the same scope belong to it.
+            (Place::Key(mine, _), Some((of, order)))
+                if of.as_ref().is_none_or(|of| *of == mine) =>
+            {
+                Place::Order(of.clone(), order.clone())
+            }
+            (at, _) => at,
+        };
+        let purchase = purchases.entry(at).or_default();
+        purchase.set_scope(record.scope.as_ref());
+        purchase.keys.insert(id);
+        purchase.records.push(record);
+    }
+    let only = match (purchases.keys().next(), purchases.len()) {
+        (Some(only), 1) => Some(only.clone()),
+        _ => None,
+    };
+    let mut claims = Vec::new();
+    for (nth, mut one) in seen.into_iter().enumerate() {
+        let Owner {
+            place: at,
+            key,
+            payment,
+            claimed_by,
+            warning,
+        } = index.charge(&one);
+        one.warning = one.warning.or(warning);
+        claims.extend(
+            claimed_by
+                .into_iter()
+                .map(|payment| (index.payment(payment), payment, one.name.clone())),
+        );
+        // A charge with none of our ids is assigned to the case's purchase, if there is only one.
+        if at.is_none() && one.source == Source::Reported && case.charges.is_some() {
+            one.warning = one.warning.or(Some(
+                "a charge in a settlement report or a provider event has none of our ids",
+            ));
+        }
+        let at = at
+            .or_else(|| only.clone())
+            .unwrap_or_else(|| match one.name.as_str() {
+                "" => Place::Charge(format!("without a provider id ({nth})")),
+                name => Place::Charge(name.to_owned()),
+            });
+        purchases.entry(at).or_default().charges.push(Placed {
+            seen: one,
+            key,
+            payment,
+            is_authorisation: false,
+        });
+    }
+    for (at, payment, charge) in claims {
+        purchases
+            .entry(at)
+            .or_default()
+            .claims
+            .push((payment, charge));
+    }
+    for (at, purchase) in &mut purchases {
+        purchase.name = purchase
+            .order_code
+            .map_or_else(|| at.name(), |code| format!("order {code}"));
+        purchase.attempts = purchase
+            .steps(case)
+            .filter_map(|step| step.record_id().zip(step.attempt))
+            .collect();
+        purchase.order = match at {
+            Place::Order(_, order) => Some(order.clone()),
+            Place::Key(..) | Place::Payment(_) | Place::Charge(_) => None,
+        };
+        purchase
+            .payments
+            .sort_by_key(|row| (row.created_at, row.id.clone(), row.key.clone()));
+        purchase
+            .records
+            .sort_by_key(|row| (row.key.clone(), row.created_at, row.attempt));
+        purchase
+            .requests
+            .sort_by_key(|row| (row.at, row.key.clone(), row.status));
+        purchase.requests.dedup();
+        purchase.charges.sort_by(|a, b| {
+            (a.seen.at.is_none(), a.seen.at, &a.seen.name).cmp(&(
+                b.seen.at.is_none(),
+                b.seen.at,
+                &b.seen.name,
+            ))
+        });
+        assign_payments(case, purchase, &index);
+        pair_authorisation_with_capture(purchase);
+        purchase.number();
+    }
+    contradictions.sort();
+    contradictions.dedup();
+    CaseFacts {
+        case,
+        purchases: purchases.into_values().collect(),
+        names,
+        transitions: changes(case),
+        contradictions,
+        loose_events,
+    }
+}
+
+/// Assigns a key or payment to each charge that names none, if there is only one candidate.
+fn assign_payments(case: &Case, purchase: &mut Purchase<'_>, index: &Index<'_>) {
+    // If the provider receives our keys, a different provider key belongs to a key that is not in
+    // this case.
+    let reported = purchase
+        .charges
+        .iter()
+        .any(|charge| sent(charge).is_some_and(|sent| index.key_within(sent).is_some()));
+    let foreign =
+        |charge: &Placed<'_>| reported && sent(charge).is_some_and(|sent| !sent.is_empty());
+    if let (Some(only), 1) = (purchase.keys.first().cloned(), purchase.keys.len()) {
+        // All keys are known only if the requests are available. Otherwise the provider keys have
+        // to share a prefix.
+        let stem =
+            |charge: &Placed<'_>| sent(charge).and_then(|sent| words_of(sent).into_iter().next());
+        let known: Vec<String> = purchase
+            .charges
+            .iter()
+            .filter(|charge| charge.key.as_ref() == Some(&only))
+            .filter_map(stem)
+            .collect();
+        for charge in &mut purchase.charges {
+            let alike = stem(charge).is_some_and(|stem| known.contains(&stem));
+            if (case.requests.is_some() || alike) && !foreign(charge) {
+                charge.key.get_or_insert_with(|| only.clone());
+            }
+        }
+    }
+    let claimed: HashSet<*const PaymentRow> = purchase
+        .charges
+        .iter()
+        .filter_map(|charge| charge.payment)
+        .map(std::ptr::from_ref)
+        .collect();
+    let mut free =
+        purchase.payments.iter().copied().filter(|row| {
+            row.provider_ref.is_none() && !claimed.contains(&std::ptr::from_ref(*row))
+        });
+    let (Some(payment), None) = (free.next(), free.next()) else {
+        return;
+    };
+    let mine = payment.record_id();
+    let mut unowned = purchase.charges.iter_mut().filter(|charge| {
+        charge.payment.is_none() && !foreign(charge) && (charge.key.is_none() || charge.key == mine)
+    });
+    // The only payment without a charge is paired with the only charge without a payment, if the
+    // charge is not older.
+    if let (Some(charge), None) = (unowned.next(), unowned.next()) {
+        let before = payment
+            .created_at
+            .zip(charge.seen.at)
+            .is_none_or(|(made, taken)| PROVIDER_SKEW.before(made) <= taken);
+        if before {
+            charge.payment = Some(payment);
+        }
+    }
+}
+
+/// Some providers give a capture an id of its own. A paid row that stores the hold's id is then the capture's row too.
+fn pair_authorisation_with_capture(purchase: &mut Purchase<'_>) {
+    let (mut standing, others): (Vec<_>, Vec<_>) = purchase
+        .charges
+        .iter_mut()
+        .partition(|charge| charge.seen.state.stands());
+    let [capture] = standing.as_mut_slice() else {
+        return;
+    };
+    let hold = others.into_iter().find(|hold| {
+        let limit = hold.seen.charge.and_then(|row| row.amount);
+        hold.seen.state == ChargeState::Held
+            && hold
+                .payment
+                .is_some_and(|row| row.status == Some(PaymentStatus::Succeeded))
+            && kinds(&hold.seen.name, &capture.seen.name) != Kinds::Same
+            && hold.seen.currency == capture.seen.currency
+            && hold.seen.at <= capture.seen.at
+            && limit
+                .zip(capture.seen.kept)
+                .is_some_and(|(limit, kept)| kept <= limit)
+    });
+    if let Some(hold) = hold {
+        hold.is_authorisation = true;
+        hold.seen.warning = Some(
+            "an authorisation hold and a charge have different ids, although they are most \
+             likely one payment",
+        );
+        capture.payment = capture.payment.or(hold.payment);
+    }
+}
+
+fn changes(case: &Case) -> BTreeMap<&str, Vec<&Transition>> {
+    let mut all: BTreeMap<&str, Vec<&Transition>> = BTreeMap::new();
+    for change in case.transitions.as_deref().unwrap_or_default() {
+        if let Some(payment) = &change.payment {
+            all.entry(payment.as_str()).or_default().push(change);
+        }
+    }
+    for list in all.values_mut() {
+        list.sort_by_key(|change| (change.at, change.by.clone()));
+    }
+    all
+}
+
+/// Returns the latest version of each payment. Two different versions with the same time are a
+/// contradiction.
+fn distinct<'a>(
+    rows: &'a [PaymentRow],
+    contradictions: &mut Vec<Contradiction>,
+) -> Vec<&'a PaymentRow> {
+    let mut by_id: BTreeMap<&str, &PaymentRow> = BTreeMap::new();
+    let mut kept = Vec::new();
+    let mut rows: Vec<&PaymentRow> = rows.iter().collect();
+    rows.sort_by_cached_key(|row| {
+        let status = row.status.as_ref().map(ToString::to_string);
+        (
+            row.updated_at,
+            status,
+            row.provider_ref.clone(),
+            row.amount,
+            row.order.clone(),
+            row.key.clone(),
+        )
+    });
+    for row in rows {
+        let Some(id) = &row.id else {
+            kept.push(row);
+            continue;
+        };
+        if let Some(before) = by_id.insert(id.as_str(), row) {
+            let later = before
+                .updated_at
+                .zip(row.updated_at)
+                .is_some_and(|(before, then)| before < then);
+            if before != row && !later {
+                contradictions.push(Contradiction::about(
+                    id.as_str(),
+                    format!("payment {id} appears twice with different values"),
+                ));
+            }
+        }
+    }
+    kept.extend(by_id.into_values());
+    kept
+}
+
+impl<'a> Purchase<'a> {
+    /// Returns the charges that were captured and are not refunded.
+    pub(super) fn standing(&self) -> impl Iterator<Item = &Placed<'a>> {
+        self.charges
+            .iter()
+            .filter(|charge| charge.seen.state.stands())
+    }
+
+    /// The steps of its keys.
+    pub(super) fn steps<'c>(&'c self, case: &'c Case) -> impl Iterator<Item = &'c RecordStep> {
+        let is_own =
+            |step: &&RecordStep| step.record_id().is_some_and(|id| self.keys.contains(&id));
+        case.steps.iter().filter(is_own)
+    }
+
+    /// The state of a key's attempt, if it is known to have taken no money.
+    pub(super) fn attempt(&self, id: Option<RecordId>) -> Option<AttemptState> {
+        self.attempts.get(&id?).copied()
+    }
+
+    /// The payments without a final state, except those whose attempt is known to be over.
+    pub(super) fn open(&self) -> impl Iterator<Item = &'a PaymentRow> + '_ {
+        self.payments
+            .iter()
+            .copied()
+            .filter(|row| !row.is_refunded())
+            .filter(|row| self.attempt(row.record_id()) != Some(AttemptState::Over))
+            .filter(|payment| match &payment.status {
+                Some(
+                    PaymentStatus::Created
+                    | PaymentStatus::Pending
+                    | PaymentStatus::Unknown
+                    | PaymentStatus::Unrecognised(_),
+                )
+                | None => true,
+                Some(PaymentStatus::Succeeded | PaymentStatus::Failed) => false,
+            })
+    }
+
+    /// The records still being worked on.
+    pub(super) fn processing(&self) -> impl Iterator<Item = &'a KeyRecord> + '_ {
+        self.records.iter().copied().filter(|record| {
+            record
+                .status
+                .as_deref()
+                .is_some_and(|status| status != "done")
+                && self.attempt(record.record_id()) != Some(AttemptState::Over)
+        })
+    }
+
+    /// Whether the service may have charged for a request without storing any row, as after a
+    /// rollback.
+    pub(super) fn may_be_lost(&self) -> bool {
+        let is_rejected_early =
+            |status: u16| (400..500).contains(&status) && !matches!(status, 402 | 408 | 409);
+        self.payments.is_empty()
+            && self.records.is_empty()
+            && self.requests.iter().any(|request| {
+                request.replayed != Some(true) && !request.status.is_some_and(is_rejected_early)
+            })
+    }
+
+    /// Whether one of its records has an active lease, so that a worker may be processing it.
+    pub(super) fn at_work(&self, now: Option<Instant>) -> bool {
+        self.processing().any(|record| {
+            record
+                .locked_until
+                .zip(now)
+                .is_some_and(|(until, now)| until > now)
+        })
+    }
+
+    pub(super) fn charge_of(&self, payment: &PaymentRow) -> Option<&Placed<'a>> {
+        self.by_payment
+            .get(&std::ptr::from_ref(payment))
+            .and_then(|nth| self.charges.get(*nth))
+    }
+
+    pub(super) fn charge(&self, name: &str) -> Option<&Placed<'a>> {
+        self.by_name
+            .get(name)
+            .and_then(|nth| self.charges.get(*nth))
+    }
+
+    /// Sets the scope. If rows name several, the first in alphabetical order wins, so row order does not matter.
+    fn set_scope(&mut self, scope: Option<&'a Scope>) {
+        let scope = scope.map(Scope::as_str);
+        self.scope = match (self.scope, scope) {
+            (Some(known), Some(new)) => Some(known.min(new)),
+            (known, new) => known.or(new),
+        };
+    }
+
+    /// Indexes its charges, of which there may be a hundred thousand.
+    fn number(&mut self) {
+        for (nth, charge) in self.charges.iter().enumerate() {
+            self.by_name.entry(charge.seen.name.clone()).or_insert(nth);
+            if let Some(payment) = charge.payment {
+                self.by_payment
+                    .entry(std::ptr::from_ref(payment))
+                    .or_insert(nth);
+            }
+        }
+    }
+
+    /// Returns the earliest request or payment with this key. Charges are ignored, because the
+    /// provider has its own clock.
+    pub(super) fn first_use(&self, id: &RecordId) -> Option<Instant> {
+        let requests = self.requests.iter().filter(|row| row.is_of(id));
+        let payments = self.payments.iter().filter(|row| row.is_of(id));
+        requests
+            .filter_map(|row| row.at)
+            .chain(payments.filter_map(|row| row.created_at))
+            .min()
+    }
+
+    pub(super) fn record(&self, id: &RecordId) -> Option<&'a KeyRecord> {
+        self.records.iter().copied().find(|record| record.is_of(id))
+    }
+}
+
+/// Returns the provider key of a charge, or `Some("")` if it was sent without one.
+pub(super) fn sent<'a>(charge: &Placed<'a>) -> Option<&'a str> {
+    charge
+        .seen
+        .charge
+        .and_then(|row: &'a Charge| row.provider_key.as_ref())
+        .map(payments::ids::ProviderKey::as_str)
+}

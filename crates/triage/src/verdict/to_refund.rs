@@ -1,0 +1,67 @@
+//! Decides which charge pays the order and which charges have to be refunded.
+
+use serde::{Deserialize, Serialize};
+
+use super::case_facts::{Placed, Purchase};
+use super::same_purchase::paid_for;
+use crate::case::money;
+use payments::ids::ProviderRef;
+use payments::money::Money;
+
+/// A charge to refund.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ChargeToRefund {
+    pub charge: ProviderRef,
+    /// The amount that has not been refunded yet.
+    pub money: Money,
+    /// The reason for refunding this charge and not another.
+    pub why: String,
+}
+
+impl ChargeToRefund {
+    /// Describes the charge, the amount and the reason.
+    pub fn sentence(&self) -> String {
+        format!("{}, {}: {}", self.charge, self.money, self.why)
+    }
+}
+
+/// Returns every charge except the one that pays the order, which is the earliest that our database
+/// records as paid and that has no refund. Returns none if there is no such charge, or if an amount
+/// is not known.
+pub(super) fn surplus(purchase: &Purchase<'_>) -> Vec<ChargeToRefund> {
+    let whole =
+        |charge: &&Placed<'_>| charge.seen.kept == charge.payment.and_then(|row| row.amount);
+    // Providers report whole seconds, so break ties by the payment's creation time.
+    let when = |charge: &Placed<'_>| {
+        (
+            charge.seen.at.is_none(),
+            charge.seen.at,
+            charge.payment.map(|row| row.created_at),
+        )
+    };
+    let paying = purchase
+        .standing()
+        .filter(whole)
+        .filter_map(|charge| Some((charge, paid_for(charge)?)));
+    let pays = paying.min_by_key(|(charge, _)| when(charge));
+    let Some((pays, payment)) = pays else {
+        return Vec::new();
+    };
+    let surplus = |charge: &Placed<'_>| {
+        Some(ChargeToRefund {
+            charge: ProviderRef::new(charge.seen.name.clone()),
+            money: money(charge.seen.kept, charge.seen.currency)?,
+            why: format!(
+                "{} already pays {}, as payment {payment}",
+                pays.seen.name, purchase.name
+            ),
+        })
+    };
+    let others = purchase
+        .standing()
+        .filter(|charge| charge.seen.name != pays.seen.name);
+    others
+        .map(surplus)
+        .collect::<Option<_>>()
+        .unwrap_or_default()
+}

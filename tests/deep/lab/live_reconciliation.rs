@@ -1,0 +1,165 @@
+//! Live reconciliation against the truth: what the provider took and our books do not show is found without a report, and an
+//! ordinary day raises nothing. `UNSTUCK_SEED_COUNT` repeats each test on that many seeds.
+
+use std::ops::Range;
+use std::sync::Arc;
+use std::time::Duration;
+
+use demo::incident;
+use demo::traffic::TrafficRate;
+use demo::world::{World, WorldOptions};
+use engine::clock;
+use engine::live::{Cadence, Persistence, Reconciler, Setup};
+use futures_util::StreamExt as _;
+use payments::ids::ProviderName;
+use payments::live::{Finding, FindingKind, Status};
+use payments::policy::Policy;
+use payments::query::Window;
+use payments::time::Seconds;
+use provider::{HttpProvider, Limits};
+use store::options::StoreOptions;
+use store::postgres::PgStore;
+
+use crate::support::cluster::shared;
+use crate::support::proof::LogGuard;
+use crate::support::scene::{Scene, adapter_at};
+use crate::support::team::setting;
+
+fn seeds() -> Range<u64> {
+    0..setting("UNSTUCK_SEED_COUNT", 1)
+}
+
+/// So many worlds run at once.
+const WORLDS: usize = 3;
+
+/// The console promises to show it within two minutes; a busy machine gets some more.
+const LIMIT: Duration = Duration::from_mins(3);
+
+/// Plays an incident and compares until `done`, or until `limit` is up.
+async fn compared(
+    name: &str,
+    seed: u64,
+    limit: Duration,
+    done: impl Fn(&[Finding]) -> bool,
+) -> Vec<Finding> {
+    let traffic = TrafficRate::PerSecond(2);
+    let options = WorldOptions {
+        seed,
+        traffic,
+        ..WorldOptions::quiet(Some(incident::find(name).unwrap()))
+    };
+    let world = World::start_in(shared().await, options).await.unwrap();
+    world.story().await.unwrap();
+    let store = PgStore::new(Scene::patient(StoreOptions::new(world.console_options())));
+    let adapter = provider::built_in("lab")
+        .unwrap()
+        .named(ProviderName::new("labpay"))
+        .at(world.provider_url());
+    let provider = HttpProvider::open(
+        adapter,
+        &|_| None,
+        Limits {
+            per_second: 500,
+            ..Limits::default()
+        },
+    )
+    .unwrap();
+    let mut reconciler = Reconciler::new(Setup {
+        provider: Arc::new(provider),
+        other_providers: Vec::new(),
+        policy: Policy {
+            compare_every: Seconds(0),
+            ..Policy::default()
+        },
+        databases: vec![("demo".to_owned(), Arc::new(store))],
+        persistence: Persistence::Memory,
+        cadence: Cadence::Once,
+    });
+    let began = tokio::time::Instant::now();
+    let found = loop {
+        let summary = reconciler.update(clock::now().0).await.remove(0);
+        assert!(
+            !matches!(summary.status, Status::NotKnown { .. }),
+            "{summary:?}"
+        );
+        let found = summary.findings;
+        if done(&found) || began.elapsed() > limit {
+            break found;
+        }
+        tokio::time::sleep(Duration::from_secs(1)).await;
+    };
+    world.shutdown().await.unwrap();
+    found
+}
+
+fn has(found: &[Finding], kind: FindingKind) -> bool {
+    found.iter().any(|finding| finding.kind == kind)
+}
+
+async fn on_all_seeds(name: &'static str, done: fn(&[Finding]) -> bool) {
+    // One guard for all: reading the log blocks the task, and other worlds' transactions would time out.
+    let _log = LogGuard::over(shared().await);
+    let worlds = seeds()
+        .map(|seed| async move { (seed, Box::pin(compared(name, seed, LIMIT, done)).await) });
+    let all: Vec<(u64, Vec<Finding>)> = futures_util::stream::iter(worlds)
+        .buffer_unordered(WORLDS)
+        .collect()
+        .await;
+    for (seed, found) in all {
+        assert!(done(&found), "{name}, seed {seed}: {found:?}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn money_that_nobody_wrote_down_is_found() {
+    on_all_seeds("orphan-charges", |found| {
+        has(found, FindingKind::NotRecorded)
+    })
+    .await;
+    on_all_seeds("lost-webhook", |found| has(found, FindingKind::NotRecorded)).await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_order_charged_twice_is_found() {
+    on_all_seeds("timeout-as-failed", |found| {
+        has(found, FindingKind::ChargedTwice)
+    })
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_ordinary_day_has_nothing_to_find() {
+    let _log = LogGuard::over(shared().await);
+    let day = |seed| async move {
+        let found = Box::pin(compared("calm", seed, Duration::from_mins(1), |found| {
+            !found.is_empty()
+        }))
+        .await;
+        assert_eq!(found, [], "seed {seed}");
+    };
+    futures_util::stream::iter(seeds())
+        .for_each_concurrent(WORLDS, day)
+        .await;
+}
+
+#[tokio::test]
+async fn a_charge_in_the_first_second_of_a_list_is_of_its_time() {
+    let lab = demo::provider::LabProvider::start(1).await.unwrap();
+    lab.desk().create_orphan_charge("ord_1", 100, "EUR");
+    let (provider, now) = (adapter_at(&lab.url()), clock::now().0);
+    let around = Window {
+        from: Seconds(60).before(now),
+        to: Seconds(60).after(now),
+    };
+    let made = provider.charges_made(around.into()).await.unwrap().charges[0]
+        .created_at
+        .unwrap();
+    let from = made + chrono::TimeDelta::nanoseconds(1);
+    assert_eq!(
+        provider
+            .charges_made(Window { from, ..around }.into())
+            .await
+            .map(|listed| listed.charges.len()),
+        Ok(1)
+    );
+}

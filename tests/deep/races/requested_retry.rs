@@ -1,0 +1,305 @@
+//! A hand back from the asker's key to its end, with four logins: asker, approver, recoverer, and the pods.
+
+use demo::provider::{Answer, ChargeScript};
+use demo::service::{Recoverer, ServiceOptions, StallPoint};
+
+use super::{every_intent_ended, paid_once};
+use crate::support::PATIENCE;
+use crate::support::decisions::STEPS;
+use crate::support::retry_approval::{Two, brisk_service, never_arrived};
+use crate::support::scene::{Scene, Stuck};
+
+async fn stuck(scene: &Scene, names: &[&str]) -> Vec<Stuck> {
+    let cast = names.iter().map(|name| {
+        (
+            format!("{name}-ABCD"),
+            format!("ord_{name}"),
+            never_arrived(),
+        )
+    });
+    let records = scene.stuck_as(cast).await;
+    // From now on the provider answers.
+    for record in &records {
+        scene
+            .desk()
+            .script_charge(&record.order, ChargeScript::default());
+    }
+    records
+}
+
+pub async fn opened(purpose: &str, names: &[&str]) -> (Scene, Two, Vec<Stuck>) {
+    let mut scene = Scene::open(purpose, brisk_service()).await;
+    let two = Box::pin(Two::at(&mut scene)).await;
+    let records = stuck(&scene, names).await;
+    (scene, two, records)
+}
+
+/// What became of a hand back: `taken recoverer, finished recoverer: …`.
+async fn events(scene: &Scene, id: i64) -> String {
+    scene
+        .text(&format!(
+            "SELECT coalesce(string_agg(event || ' ' || worker || coalesce(': ' || detail, ''), ', ' ORDER BY id), '') \
+             FROM {STEPS} s WHERE decision = {id}"
+        ))
+        .await
+}
+
+async fn until_ended(scene: &Scene, id: i64) -> String {
+    let ended =
+        format!("SELECT count(*) FROM {STEPS} s WHERE decision = {id} AND event <> 'taken'");
+    scene.until(&ended, 1).await;
+    events(scene, id).await
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_record_that_was_released_for_retry_is_charged_once_by_the_recoverer() {
+    let (scene, mut two, records) = opened("handed back", &["one"]).await;
+    let id = two.retry_request(&records[0]).await;
+    let reported = until_ended(&scene, id).await;
+    assert!(
+        reported
+            .starts_with("taken recoverer, finished recoverer: sent one charge with the same key"),
+        "{reported}"
+    );
+    assert!(
+        reported.contains(&format!(
+            "payment SUCCEEDED, charge {}",
+            scene.desk().charges("ord_one")[0].id
+        )),
+        "{reported}"
+    );
+    paid_once(&scene, &records[0]).await;
+    assert_eq!(
+        scene.desk().charges("ord_one")[0]
+            .idempotency_key
+            .as_deref(),
+        Some("pay:shop-eu:one-ABCD")
+    );
+    // Its login is its own, and it says in the service's events what it did.
+    let who = format!("SELECT count(*) FROM {STEPS} s WHERE session_role NOT LIKE 'recoverer%'");
+    assert_eq!(scene.number(&who).await, 0);
+    let noted = "SELECT string_agg(left(what, 12), ', ' ORDER BY id) FROM service_events WHERE kind = 'recoverer'";
+    assert_eq!(
+        scene.text(noted).await,
+        "switched off, claimed retr, retry reques"
+    );
+    every_intent_ended(&scene).await;
+    scene.close().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_charge_that_shows_up_after_all_is_adopted_and_a_no_is_kept() {
+    let (mut scene, mut two, records) = opened("handed back late", &["yes", "no"]).await;
+    scene.service.kill_recoverer();
+    let mut ids = Vec::new();
+    for record in &records {
+        ids.push(two.retry_request(record).await);
+    }
+    // The first call was only slow: it arrives now, long after everybody looked.
+    scene.charge_directly(&records[0]).await;
+    scene.desk().script_charge(
+        &records[1].order,
+        ChargeScript::declined("insufficient_funds"),
+    );
+    scene.charge_directly(&records[1]).await;
+    scene.service.revive_recoverer();
+    let (yes, no) = (
+        until_ended(&scene, ids[0]).await,
+        until_ended(&scene, ids[1]).await,
+    );
+    assert!(yes.contains("charged nothing: payment SUCCEEDED"), "{yes}");
+    assert!(
+        no.contains("had declined the charge (insufficient_funds), so the recoverer charged nothing: payment FAILED"),
+        "{no}"
+    );
+    paid_once(&scene, &records[0]).await;
+    assert_eq!(scene.desk().charges(&records[1].order).len(), 1);
+    every_intent_ended(&scene).await;
+    scene.close().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn withdrawn_in_time_it_is_never_taken() {
+    let (mut scene, mut two, records) = opened("withdrawn", &["back", "next"]).await;
+    scene.service.kill_recoverer();
+    let first = two.retry_request(&records[0]).await;
+    two.withdraw(&records[0]).await;
+    let second = two.retry_request(&records[1]).await;
+    scene.service.revive_recoverer();
+    // The later one is served: it has looked at everything that waits.
+    assert!(
+        until_ended(&scene, second)
+            .await
+            .contains("finished recoverer")
+    );
+    assert_eq!(events(&scene, first).await, "withdrawn operator:kim");
+    assert!(scene.desk().charges(&records[0].order).is_empty());
+    assert_eq!(scene.payments(&records[0].order).await, "unknown -");
+    every_intent_ended(&scene).await;
+    scene.close().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn past_its_time_nothing_is_charged() {
+    let (mut scene, mut two, records) = opened("too late", &["taken", "missed"]).await;
+    scene
+        .run("SELECT unstuck.set_limit('resume_life_s', 1)")
+        .await;
+    // Taken in time, and then the recoverer slept too long.
+    scene
+        .service
+        .stalls()
+        .hang(&records[0].order, StallPoint::BeforeCall);
+    let taken = two.retry_request(&records[0]).await;
+    assert!(
+        scene
+            .service
+            .stalls()
+            .wait(&records[0].order, PATIENCE)
+            .await,
+        "the recoverer is about to charge"
+    );
+    let over = |id: i64| {
+        format!(
+            "SELECT count(*) FROM unstuck.decision WHERE id = {id} AND not_after < clock_timestamp()"
+        )
+    };
+    scene.until(&over(taken), 1).await;
+    scene.service.stalls().wake(&records[0].order);
+    let reported = until_ended(&scene, taken).await;
+    assert!(
+        reported.contains("refused recoverer: nothing was sent"),
+        "{reported}"
+    );
+    // Never taken up at all.
+    scene.service.kill_recoverer();
+    let missed = two.retry_request(&records[1]).await;
+    scene.until(&over(missed), 1).await;
+    scene.service.revive_recoverer();
+    for record in &records {
+        assert!(scene.desk().charges(&record.order).is_empty(), "{record:?}");
+        assert_eq!(scene.payments(&record.order).await, "unknown -");
+    }
+    assert_eq!(events(&scene, missed).await, "");
+    // The client comes again, and the service goes on as ever.
+    assert_eq!(super::insist(&scene, &records[1]).await, 201);
+    paid_once(&scene, &records[1]).await;
+    every_intent_ended(&scene).await;
+    scene.close().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn what_a_killed_recoverer_took_is_ended_by_the_next() {
+    let points = [
+        StallPoint::BeforeLookUp,
+        StallPoint::BeforeCall,
+        StallPoint::BeforeSaving,
+        StallPoint::BeforeFinish,
+    ];
+    let (mut scene, mut two, records) = opened(
+        "killed",
+        &["looking", "calling", "saving", "finishing", "client"],
+    )
+    .await;
+    let mut ids = Vec::new();
+    for (record, point) in records
+        .iter()
+        .zip(points.into_iter().chain([StallPoint::BeforeCall]))
+    {
+        scene.service.stalls().hang(&record.order, point);
+        ids.push(two.retry_request(record).await);
+        assert!(
+            scene.service.stalls().wait(&record.order, PATIENCE).await,
+            "{point:?}"
+        );
+        scene.service.kill_recoverer();
+        scene.service.stalls().release(&record.order);
+        if *record == records[4] {
+            // Here a client is quicker than the next recoverer.
+            assert_eq!(super::insist(&scene, record).await, 201);
+        }
+        scene.service.revive_recoverer();
+    }
+    for (record, id) in records.iter().zip(&ids) {
+        let reported = until_ended(&scene, *id).await;
+        assert!(
+            reported.starts_with("taken recoverer, finished recoverer: "),
+            "{record:?}: {reported}"
+        );
+        println!("{}: {reported}", record.order);
+        paid_once(&scene, record).await;
+    }
+    every_intent_ended(&scene).await;
+    scene.close().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn while_the_provider_says_nothing_certain_the_retry_request_is_refused() {
+    let (mut scene, mut two, records) = opened("not certain", &["open"]).await;
+    scene.service.kill_recoverer();
+    let id = two.retry_request(&records[0]).await;
+    let pending = demo::provider::ChargeStatus::Pending;
+    scene.desk().script_charge(
+        &records[0].order,
+        ChargeScript {
+            status: pending,
+            ..ChargeScript::default()
+        },
+    );
+    scene.charge_directly(&records[0]).await;
+    scene.service.revive_recoverer();
+    let reported = until_ended(&scene, id).await;
+    assert!(reported.contains("refused recoverer: row 12"), "{reported}");
+    assert_eq!(scene.desk().charges(&records[0].order).len(), 1);
+    // It gave the lease back: a person need not wait for its end.
+    scene.until_expired(&records[0].id).await;
+    every_intent_ended(&scene).await;
+    scene.close().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_call_without_an_answer_leaves_it_open_until_the_truth_is_known() {
+    let (scene, mut two, records) = opened("lost again", &["lost"]).await;
+    scene.desk().script_charge(
+        &records[0].order,
+        ChargeScript {
+            answer: Answer::Lost,
+            ..ChargeScript::default()
+        },
+    );
+    let id = two.retry_request(&records[0]).await;
+    let reported = until_ended(&scene, id).await;
+    assert!(
+        reported.starts_with("taken recoverer, finished recoverer: found the existing charge"),
+        "{reported}"
+    );
+    paid_once(&scene, &records[0]).await;
+    every_intent_ended(&scene).await;
+    scene.close().await;
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn when_it_is_down_nobody_answers() {
+    let down = ServiceOptions {
+        recoverer: Recoverer::Down {
+            why: "its deployment was rolled back",
+        },
+        ..brisk_service()
+    };
+    let mut scene = Scene::open("down", down).await;
+    let mut two = Two::at(&mut scene).await;
+    let records = stuck(&scene, &["down"]).await;
+    scene
+        .run("SELECT unstuck.set_limit('resume_answer_s', 1)")
+        .await;
+    let id = two.retry_request(&records[0]).await;
+    let unanswered = format!(
+        "SELECT count(*) FROM unstuck.decision WHERE id = {id} AND at < clock_timestamp() - interval '1 second'"
+    );
+    scene.until(&unanswered, 1).await;
+    let state = two.kim.read(&records[0]).await.resumes[0].state;
+    assert_eq!(state, guard::approval::ResumeState::Unanswered);
+    assert_eq!(events(&scene, id).await, "");
+    two.withdraw(&records[0]).await;
+    scene.close().await;
+}

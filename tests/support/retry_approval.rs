@@ -1,0 +1,212 @@
+//! Two people who hand a record back: one asks, one approves, each on look-ups of their own.
+
+use std::time::Duration;
+
+use ::provider::{HttpProvider, Limits};
+use demo::provider::{Answer, ChargeScript};
+use demo::service::{PROVIDER, ServiceOptions};
+use demo::world::World;
+use engine::clock;
+use guard::action::{Change, Request};
+use guard::approval::{self, ApprovalState};
+use guard::log::Outcome;
+use guard::plan::{Armed, OperatorInput};
+use payments::ids::ProviderName;
+use payments::policy::{Policy, ProviderTerms};
+use payments::time::Seconds;
+use unstuck::demo::lab_policy;
+
+use super::scene::{Console, Scene, Stuck, by_hand, pause};
+
+/// The shortest times there are: a second between two look-ups, and nothing is under way after the lease.
+pub fn brisk() -> (Policy, ProviderTerms) {
+    let policy = Policy {
+        not_found_gap: Seconds(1),
+        skew: Seconds(0),
+        ..lab_policy()
+    };
+    (
+        policy,
+        ProviderTerms {
+            key_retention: Some(Seconds(86_400)),
+            settle: Seconds(0),
+            escalate_after: None,
+        },
+    )
+}
+
+/// A service that goes by them; its recoverer serves hand backs and sweeps nothing.
+pub fn brisk_service() -> ServiceOptions {
+    let (policy, terms) = brisk();
+    ServiceOptions {
+        policy,
+        terms,
+        lease: Duration::from_secs(3),
+        ..by_hand()
+    }
+}
+
+/// A record whose call never reached the provider.
+pub fn never_arrived() -> ChargeScript {
+    ChargeScript {
+        answer: Answer::NeverArrived,
+        ..ChargeScript::default()
+    }
+}
+
+/// An asker and an approver at their consoles.
+pub struct Two {
+    pub kim: Console,
+    pub lee: Console,
+}
+
+impl Two {
+    /// Two logins, two consoles, and a database whose limits are as short as theirs.
+    pub async fn at(scene: &mut Scene) -> Self {
+        Self::asking(scene, Scene::adapter).await
+    }
+
+    /// The same, with another provider to be asked.
+    pub async fn asking(scene: &mut Scene, adapter: impl Fn(&Scene) -> HttpProvider) -> Self {
+        scene
+            .run("SELECT unstuck.set_limit('absence_gap_s', 1), unstuck.set_limit('settle_s', 0)")
+            .await;
+        let (asker, approver) = (
+            scene.login_in("kim", "unstuck_operator").await,
+            scene.login_in("lee", "unstuck_approver").await,
+        );
+        let console = |name, login| {
+            Console::open(
+                name,
+                Scene::store_options(scene.options(login)),
+                adapter(scene),
+            )
+        };
+        let mut two = Self {
+            kim: console("kim", &asker).await,
+            lee: console("lee", &approver).await,
+        };
+        for console in [&mut two.kim, &mut two.lee] {
+            let (policy, terms) = brisk();
+            console.context.policy = policy;
+            console.context.terms = [(ProviderName::new(PROVIDER), terms)].into_iter().collect();
+        }
+        two
+    }
+
+    /// The two logins of a world, and the demo's own times.
+    pub async fn in_world(world: &World) -> Self {
+        let adapter = || {
+            let adapter = ::provider::built_in("lab")
+                .expect("the lab's adapter")
+                .named(ProviderName::new(PROVIDER));
+            let limits = Limits {
+                per_second: 500,
+                ..Limits::default()
+            };
+            HttpProvider::open(adapter.at(world.provider_url()), &|_| None, limits)
+                .expect("an adapter")
+        };
+        Self {
+            kim: Console::open(
+                "kim",
+                Scene::store_options(world.console_options()),
+                adapter(),
+            )
+            .await,
+            lee: Console::open(
+                "lee",
+                Scene::store_options(world.approver_options()),
+                adapter(),
+            )
+            .await,
+        }
+    }
+
+    /// Everything up to the key that sends it: two look-ups apart, asked, approved on the approver's own look-up, and
+    /// looked up once more. The records go side by side, so that they wait together.
+    pub async fn approved(&mut self, records: &[&Stuck]) -> Vec<Armed> {
+        self.kim.settled().await;
+        for stuck in records {
+            self.kim.look_up(stuck).await;
+        }
+        pause(self.kim.context.policy.not_found_gap.0).await;
+        let mut armed = Vec::new();
+        for stuck in records {
+            self.kim.look_up(stuck).await;
+            self.ask(stuck).await;
+            self.approve(stuck).await;
+            self.kim.look_up(stuck).await;
+            armed.push(
+                self.kim
+                    .armed(Request::Resume, stuck)
+                    .await
+                    .unwrap_or_else(|no| panic!("{stuck:?}: {no}")),
+            );
+        }
+        armed
+    }
+
+    async fn ask(&self, stuck: &Stuck) {
+        let facts = self.kim.read(stuck).await;
+        let plan = self
+            .kim
+            .plan(Request::Resume, stuck)
+            .await
+            .unwrap_or_else(|no| panic!("{stuck:?}: {no}"));
+        assert!(
+            matches!(plan.change(), Change::LetRetry { .. }),
+            "{:?}",
+            plan.change()
+        );
+        let input = OperatorInput {
+            reason: "two look-ups found nothing".to_owned(),
+            ticket: "INC-2291".to_owned(),
+            ..OperatorInput::default()
+        };
+        let asked = plan
+            .ask(&facts, &input, &self.kim.context, clock::now())
+            .unwrap_or_else(|no| panic!("{no}"));
+        done(&self.kim.store.consent(asked).await);
+    }
+
+    async fn approve(&mut self, stuck: &Stuck) {
+        self.lee.look_up(stuck).await;
+        let facts = self.lee.read(stuck).await;
+        let waiting = facts
+            .approvals
+            .iter()
+            .find(|request| request.state == ApprovalState::Waiting)
+            .expect("a request");
+        let context = &self.lee.context;
+        let phrase =
+            approval::approvable(waiting, &facts, context).unwrap_or_else(|no| panic!("{no}"));
+        let input = OperatorInput {
+            phrase: phrase.shown().to_owned(),
+            ..OperatorInput::default()
+        };
+        let yes =
+            approval::approve(waiting, &facts, &input, context).unwrap_or_else(|no| panic!("{no}"));
+        done(&self.lee.store.consent(yes).await);
+    }
+
+    /// Hands one record back; the number of the hand back.
+    pub async fn retry_request(&mut self, stuck: &Stuck) -> i64 {
+        let armed = self.approved(&[stuck]).await.remove(0);
+        done(&self.kim.act(armed).await.outcome);
+        self.kim.read(stuck).await.resumes[0].number.0
+    }
+
+    /// Takes it back again.
+    pub async fn withdraw(&self, stuck: &Stuck) {
+        let resume = self.kim.read(stuck).await.resumes[0].clone();
+        let back = approval::withdraw_retry_request(&resume, "", &self.kim.context)
+            .unwrap_or_else(|no| panic!("{no}"));
+        done(&self.kim.store.consent(back).await);
+    }
+}
+
+#[track_caller]
+fn done(outcome: &Outcome) {
+    assert!(matches!(outcome, Outcome::Done { .. }), "{outcome:?}");
+}
