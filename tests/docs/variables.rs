@@ -24,7 +24,12 @@ const OUTSIDE_SETTINGS: [&str; 6] = [
 ];
 
 /// The variables that only the tests read.
-const FOR_TESTS: [&str; 3] = ["UNSTUCK_BLESS", "UNSTUCK_FAULTS_DEEP", "UNSTUCK_WORLD_SEED"];
+const FOR_TESTS: [&str; 4] = [
+    "UNSTUCK_BLESS",
+    "UNSTUCK_FAULTS_DEEP",
+    "UNSTUCK_WORLD_HISTORIES",
+    "UNSTUCK_WORLD_SEED",
+];
 
 /// Returns the variables that are read to find the configuration and resolve the settings. No connection is opened.
 fn read_by_settings(address: &str) -> BTreeSet<String> {

@@ -4,10 +4,10 @@ use std::path::Path;
 use std::sync::Arc;
 
 use serde_json::Value;
-use sqlx::postgres::PgConnectOptions;
 
 use engine::live::{Persistence, Reconciler, storage_key};
 use payments::live::{KeyFormat, ReconciliationState};
+use pgconnect::Address;
 use provider::{HttpProvider, Limits};
 use store::options::StoreOptions;
 use store::postgres::PgStore;
@@ -27,8 +27,8 @@ fn open(configuration: &str) -> (HttpProvider, Arc<PgStore>) {
     let mut config = read.unwrap();
     let secret = |_: &str| Some("rk_test_1".to_owned());
     let provider = HttpProvider::open(config.providers.remove(0), &secret, Limits::default());
-    let server = PgConnectOptions::new().host("127.0.0.1").port(55_432);
-    let mut options = StoreOptions::new(server.database("shop"));
+    let url = "postgres://reader@127.0.0.1:55432/shop".into();
+    let mut options = StoreOptions::at(Address::read(Some(&url), &|_| None).unwrap());
     options.mapping = Some(Arc::new(config.schemas.remove(0)));
     (provider.unwrap(), Arc::new(PgStore::new(options)))
 }
@@ -45,7 +45,7 @@ async fn the_keys_never_change() {
         [KeyFormat::V1, KeyFormat::V2].map(|format| key(format, CONFIGURATION)),
         [
             "8d4e0b67cdbb6a8d2e1a06988f6539863e7a14d0e67e8217af483aa402d0b882",
-            "GOLD2"
+            "a0033e876bc97cc51b254088ef274a849438fbc28b79beb52a5b569725efa4a1"
         ]
     );
 }

@@ -28,6 +28,7 @@ pub(super) enum Way {
     Tcp(String),
 }
 
+/// This text is part of the key of the saved reconciliation state, so it must not change.
 impl std::fmt::Display for Place {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match &self.way {

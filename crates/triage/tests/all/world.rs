@@ -37,6 +37,10 @@ use triage::inquiry::{KeyFile, answer};
 use triage::verdict::{Confidence, Triage};
 
 /// Returns the number of histories to judge. `.ci/deep` raises it.
+#[expect(
+    clippy::disallowed_methods,
+    reason = "only the test reads the environment"
+)]
 fn history_count() -> u64 {
     std::env::var("UNSTUCK_WORLD_HISTORIES").map_or(10_000, |count| {
         count.parse().expect("a number of histories")
@@ -105,6 +109,7 @@ fn judge(sources: &Sources, context: &Context) -> (Case, Triage) {
 }
 
 /// Judges the first `count` histories on all cores. `record` gets each seed with its answer and that answer's errors, in any order.
+#[expect(clippy::disallowed_methods, reason = "only the test uses threads")]
 fn judge_in_parallel(count: u64, record: impl FnMut(u64, Judged, Vec<String>) + Send) {
     let threads = thread::available_parallelism().map_or(1, usize::from);
     let record = &Mutex::new(record);
