@@ -33,6 +33,7 @@ const WAY: &[&str] = &[
     "crates/store/src/batch.rs",
     "crates/provider/src/ask/",
     "crates/provider/src/calibrate.rs",
+    "crates/provider/src/events.rs",
     "crates/provider/src/inspect.rs",
     "crates/provider/src/get_only.rs",
     "crates/provider/src/get_only/",
@@ -42,6 +43,11 @@ const WAY: &[&str] = &[
 
 /// Awaits that are no steps: file, what is awaited, and why not.
 const NO_STEPS: &[(&str, &str, &str)] = &[
+    (
+        "crates/engine/src/session.rs",
+        "observe",
+        "a poll that lists the payments before there is a plan",
+    ),
     (
         "crates/store/src/batch.rs",
         "next",
@@ -184,7 +190,14 @@ fn awaited(code: &str, end: usize) -> &str {
     let start = head
         .rfind(|c: char| !c.is_alphanumeric() && c != '_')
         .map_or(0, |at| at + 1);
-    head.get(start..).unwrap_or("")
+    match head.get(start..).unwrap_or("") {
+        // `Box::pin(future)` awaits the future inside it.
+        "pin" => {
+            let inside = before.strip_suffix(')').unwrap_or("");
+            awaited(inside, inside.trim_end().trim_end_matches(',').len())
+        }
+        name => name,
+    }
 }
 
 /// Where the parenthesis was opened that `text` ends with.
@@ -253,8 +266,7 @@ fn forgotten(source: &Source, followed: &BTreeSet<String>) -> Vec<String> {
                 .is_some_and(|(_, timed)| leads_on(code, hit.start(), timed, followed))
         };
         let variable = !head.ends_with(')');
-        // `Box::pin` is only used around calls that lead on.
-        let fine = matches!(name, "step" | "pin")
+        let fine = name == "step"
             || listed
             || timed
             || followed.contains(name)
