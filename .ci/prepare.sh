@@ -26,7 +26,7 @@ fail() { printf '%s: %s\n' "$0" "$1" >&2; exit 1; }
 # Runs the given binary's demo without a terminal. The demo starts its own database, so it must ignore the address below.
 prints_check_line() {
   local said
-  said=$(UNSTUCK_DATABASE_URL=postgres://nobody@127.0.0.1:9/none timeout 300 "$@" demo)
+  said=$(UNSTUCK_DATABASE_URL=postgres://nobody@%2Fnonexistent/none timeout 300 "$@" demo)
   printf '%s\n' "$said"
   grep -Eq '^(OK|WARNING|CRITICAL|NOT KNOWN)' <<<"$said" || fail 'the demo printed no check line'
 }

@@ -2,6 +2,7 @@
 
 pub mod acting;
 pub mod barrier;
+pub mod closed_port;
 pub mod cluster;
 pub mod command;
 mod compiled_files;

@@ -1,5 +1,6 @@
 //! The configuration, seen from outside.
 
+use crate::support::closed_port::with_closed_port;
 use crate::support::command::Place;
 
 #[test]
@@ -83,7 +84,7 @@ fn without_a_database_the_way_out_is_reported() {
 fn a_database_that_is_away_is_not_known_and_its_password_is_not_reported() {
     let away = Place::new().with(
         "UNSTUCK_DATABASE_URL",
-        "postgres://me:hunter2@127.0.0.1:1/payments",
+        &with_closed_port("postgres://me:hunter2@127.0.0.1:PORT/payments"),
     );
     let check = away.run(&["check", "--json"]);
     assert_eq!(check.code, 3, "{check:?}");
@@ -122,7 +123,10 @@ fn the_environment_is_never_guessed() {
         "{ran:?}"
     );
     let nowhere = Place::new()
-        .with("UNSTUCK_DATABASE_URL", "postgres://127.0.0.1:1/x")
+        .with(
+            "UNSTUCK_DATABASE_URL",
+            &with_closed_port("postgres://127.0.0.1:PORT/x"),
+        )
         .run(&["--act"]);
     assert!(
         nowhere.code == 3 && nowhere.complained.contains("[environments.NAME]"),

@@ -1,5 +1,6 @@
 //! What monitoring systems read.
 
+use crate::support::closed_port::with_closed_port;
 use crate::support::command::Place;
 use crate::support::store::{Ground, Tables};
 
@@ -43,7 +44,10 @@ async fn what_is_known_has_a_sample_and_what_is_not_has_none() {
         "{written}"
     );
 
-    let away = Place::new().with("UNSTUCK_DATABASE_URL", "postgres://me@127.0.0.1:1/payments");
+    let away = Place::new().with(
+        "UNSTUCK_DATABASE_URL",
+        &with_closed_port("postgres://me@127.0.0.1:PORT/payments"),
+    );
     let ran = away.run(&["check", "--format", "prometheus"]);
     assert!(
         ran.code == 3

@@ -2,6 +2,7 @@
 
 use std::fs;
 
+use crate::support::closed_port::with_closed_port;
 use crate::support::command::Place;
 
 #[test]
@@ -39,9 +40,10 @@ fn what_is_no_recording_is_refused_with_1_and_what_cannot_be_read_is_3() {
 
 #[test]
 fn record_belongs_to_the_consoles_and_overwrites_nothing() {
-    let place = Place::new()
-        .file("night.rec", "mine\n")
-        .with("UNSTUCK_DATABASE_URL", "postgres://nobody@127.0.0.1:9/none");
+    let place = Place::new().file("night.rec", "mine\n").with(
+        "UNSTUCK_DATABASE_URL",
+        &with_closed_port("postgres://nobody@127.0.0.1:PORT/none"),
+    );
     for words in [
         vec!["--record", "night.rec"],
         vec!["demo", "--record", "night.rec"],

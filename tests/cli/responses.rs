@@ -14,6 +14,7 @@ use responses::split::Splitter;
 use responses::tally::Tally;
 use serde_json::{Value, json};
 
+use crate::support::closed_port::with_closed_port;
 use crate::support::command::Place;
 use crate::support::console::Console;
 use crate::support::scenario::calm;
@@ -200,8 +201,11 @@ async fn a_command_is_read_whether_it_ends_or_not() {
 async fn a_source_that_fails_is_not_known_and_never_zero() {
     let ground = Ground::new(Tables::Installed).await;
     let dying = "command = ['sh', '-c', 'cat access.log; echo denied: token=s3cret >&2; exit 4']";
-    let unreachable = "prometheus = { url = 'http://127.0.0.1:1', query = 'a' }";
-    let no_token = "prometheus = { url = 'http://127.0.0.1:1', query = 'a', token_env = 'TOKEN' }";
+    let unreachable =
+        with_closed_port("prometheus = { url = 'http://127.0.0.1:PORT', query = 'a' }");
+    let no_token = with_closed_port(
+        "prometheus = { url = 'http://127.0.0.1:PORT', query = 'a', token_env = 'TOKEN' }",
+    );
     for (source, reason) in [
         ("file = 'gone.log'", "gone.log does not exist"),
         (
@@ -215,8 +219,8 @@ async fn a_source_that_fails_is_not_known_and_never_zero() {
         ),
         (dying, "failed (exit status: 4): denied"),
         ("command = ['yes']\ntimeout = '3s'", "the log command yes"),
-        (unreachable, "is unreachable"),
-        (no_token, "the variable TOKEN is not set"),
+        (unreachable.as_str(), "is unreachable"),
+        (no_token.as_str(), "the variable TOKEN is not set"),
     ] {
         let answer = check_json(&place_with(&ground, &format!("[responses]\n{source}")));
         let responses = &answer["responses"];

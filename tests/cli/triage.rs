@@ -6,6 +6,7 @@ use std::process::Stdio;
 
 use serde_json::Value;
 
+use crate::support::closed_port::with_closed_port;
 use crate::support::command::Place;
 
 const SHARED: &str = concat!(env!("CARGO_MANIFEST_DIR"), "/tests/fixtures/triage/shared");
@@ -271,7 +272,10 @@ fn without_a_database_it_is_not_known() {
         (none.code, &output["verdict"], &output["candidates"]),
         (3, &"not_known".into(), &serde_json::json!([]))
     );
-    let away = Place::new().with("UNSTUCK_DATABASE_URL", "postgres://nobody@127.0.0.1:9/none");
+    let away = Place::new().with(
+        "UNSTUCK_DATABASE_URL",
+        &with_closed_port("postgres://nobody@127.0.0.1:PORT/none"),
+    );
     let away = away.run(&["triage", "order A1"]);
     assert_eq!(away.code, 3, "{away:?}");
     assert!(away.complained.contains("NOT KNOWN"), "{away:?}");

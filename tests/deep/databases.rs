@@ -6,6 +6,7 @@ use std::time::Duration;
 use console::texts::{MORE_TO_TYPE, PHRASE_MATCHES};
 use demo::world::World;
 
+use crate::support::closed_port::with_closed_port;
 use crate::support::cluster::shared;
 use crate::support::keys::Key;
 use crate::support::seat::step;
@@ -32,7 +33,10 @@ async fn a_dead_database_hides_nothing_and_an_action_goes_to_exactly_one() {
     let databases = [
         ("us", us.console_url()),
         ("eu", eu.console_url()),
-        ("dead", "postgres://nobody@127.0.0.1:1/none".to_owned()),
+        (
+            "dead",
+            with_closed_port("postgres://nobody@127.0.0.1:PORT/none"),
+        ),
         (
             "mute",
             format!("postgres://nobody@{}/none", mute.local_addr().unwrap()),
@@ -247,7 +251,10 @@ async fn a_charge_that_may_pay_an_order_of_another_database_is_never_refunded() 
     let paid = world.story().await.unwrap().records.remove(0);
     let databases = [
         ("demo", world.console_url()),
-        ("us", "postgres://nobody@127.0.0.1:1/none".to_owned()),
+        (
+            "us",
+            with_closed_port("postgres://nobody@127.0.0.1:PORT/none"),
+        ),
     ];
     let team = Team::new(&world.provider_url(), &databases).await;
     let file = team.folder.path().join("unstuck.toml");

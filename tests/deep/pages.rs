@@ -8,6 +8,7 @@ use std::process::Command;
 use regex::Regex;
 use sqlx::ConnectOptions as _;
 
+use crate::support::closed_port::with_closed_port;
 use crate::support::demo::Place;
 use crate::support::pty::Ended;
 use crate::support::team::{Team, ask, world};
@@ -117,7 +118,10 @@ async fn promtool_takes_the_metrics_and_the_alerts() {
     world.story().await.unwrap();
     let databases = [
         ("demo", world.console_url()),
-        ("dead", "postgres://nobody@127.0.0.1:1/none".to_owned()),
+        (
+            "dead",
+            with_closed_port("postgres://nobody@127.0.0.1:PORT/none"),
+        ),
     ];
     let team = Team::new(&world.provider_url(), &databases).await;
     for name in ["demo", "dead", "all"] {

@@ -6,6 +6,7 @@ use std::path::Path;
 
 use nix::sys::signal::Signal;
 
+use crate::support::closed_port::with_closed_port;
 use crate::support::demo::{Place, wait_for_console};
 use crate::support::keys::Key;
 use crate::support::launch::Launch;
@@ -15,7 +16,10 @@ use crate::support::pty::{Ended, Line, Pty};
 fn replay(file: &Path) -> Pty {
     let file = file.to_str().expect("a name in UTF-8");
     Launch::unstuck(&["replay", file])
-        .env("UNSTUCK_DATABASE_URL", "postgres://nobody@192.0.2.1/none")
+        .env(
+            "UNSTUCK_DATABASE_URL",
+            with_closed_port("postgres://nobody@127.0.0.1:PORT/none"),
+        )
         .start()
 }
 

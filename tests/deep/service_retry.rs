@@ -7,6 +7,7 @@ use demo::service::{Recoverer, ServiceOptions};
 use nix::sys::signal::Signal;
 use regex::Regex;
 
+use crate::support::closed_port::with_closed_port;
 use crate::support::cluster::shared;
 use crate::support::demo::{Place, Provider, wait_for_console};
 use crate::support::keys::Key;
@@ -160,7 +161,10 @@ fn the_demo_is_practised_with_two_and_the_recoverer_charges_once() {
         let launch = Launch::unstuck(&["demo", "--join", &directory]).size(120, 32);
         // An address of somebody's production does not lead anybody astray.
         launch
-            .env("UNSTUCK_DATABASE_URL", "postgres://wrong@127.0.0.1:1/wrong")
+            .env(
+                "UNSTUCK_DATABASE_URL",
+                with_closed_port("postgres://wrong@127.0.0.1:PORT/wrong"),
+            )
             .env("UNSTUCK_OPERATOR", "DANA")
     };
     let mut second = join().start();

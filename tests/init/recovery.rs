@@ -6,6 +6,7 @@ use std::process::Stdio;
 use sqlx::ConnectOptions as _;
 
 use super::{finds, made};
+use crate::support::closed_port::with_closed_port;
 use crate::support::cluster::WatchedDatabase;
 use crate::support::command::{Place, Ran};
 
@@ -227,7 +228,10 @@ async fn a_number_that_equals_a_payment_id_by_chance_is_no_link() {
 async fn the_commented_out_lines_are_accepted_once_a_person_has_completed_them() {
     let (_database, place) = service(TICKETS).await;
     let uncommented: String = init(&place)
-        .replace("https://provider.example/api", "http://127.0.0.1:1")
+        .replace(
+            "https://provider.example/api",
+            &with_closed_port("http://127.0.0.1:PORT"),
+        )
         .lines()
         .flat_map(|line| [line.strip_prefix('#').unwrap_or(line), "\n"])
         .collect();

@@ -6,6 +6,7 @@ use std::time::Duration;
 use serde_json::{Value, json};
 
 use super::service::{MAPPING, Service};
+use crate::support::closed_port::with_closed_port;
 use crate::support::command::{Place, Ran};
 use crate::support::keys::Key;
 use crate::support::launch::Launch;
@@ -288,7 +289,10 @@ fn mistakes_in_the_step_say_what_to_write() {
     for (finish, advice) in mistakes {
         let config = format!("{MAPPING}{ORDERS}{finish}\n");
         let place = Place::new().file("unstuck.toml", &config);
-        let place = place.with("UNSTUCK_DATABASE_URL", "postgres://nobody@127.0.0.1:1/none");
+        let place = place.with(
+            "UNSTUCK_DATABASE_URL",
+            &with_closed_port("postgres://nobody@127.0.0.1:PORT/none"),
+        );
         let ran = place.run(&["list", "stuck"]);
         assert!(ran.complained.contains(advice), "{finish}: {ran:?}");
     }

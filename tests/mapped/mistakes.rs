@@ -2,6 +2,7 @@
 
 use sqlx::ConnectOptions as _;
 
+use crate::support::closed_port::with_closed_port;
 use crate::support::command::Place;
 use crate::support::store::{Ground, Tables};
 
@@ -127,7 +128,8 @@ const MISTAKES: &[Mistake] = &[
 fn place(ground: &Ground, configuration: &str) -> Place {
     let owner = ground.database.admin_options().to_url_lossy();
     // Installing asks no provider.
-    let configuration = configuration.replace("PROVIDER_URL", "http://127.0.0.1:9");
+    let configuration =
+        configuration.replace("PROVIDER_URL", &with_closed_port("http://127.0.0.1:PORT"));
     Place::new()
         .file("unstuck.toml", &configuration)
         .with("UNSTUCK_INSTALL_DATABASE_URL", owner.as_str())

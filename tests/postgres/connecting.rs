@@ -9,6 +9,7 @@ use secrecy::SecretString;
 use store::options::StoreOptions;
 use store::postgres::PgStore;
 
+use crate::support::closed_port::with_closed_port;
 use crate::support::cluster::{own, shared};
 use crate::support::store::{Ground, Tables};
 
@@ -94,7 +95,10 @@ async fn whatever_psql_takes_leads_in() {
         ),
         (
             "a closed port first",
-            format!("postgres://{user}:{password}@127.0.0.1:1,127.0.0.1:{port}/{name}"),
+            format!(
+                "postgres://{user}:{password}@{},127.0.0.1:{port}/{name}",
+                with_closed_port("127.0.0.1:PORT")
+            ),
             &[],
         ),
         (
@@ -197,9 +201,9 @@ async fn each_way_to_fail_has_its_own_sentence() {
             &["cannot resolve", "no-such-host.invalid", "DNS"],
         ),
         (
-            "host=127.0.0.1 port=1".to_owned(),
+            with_closed_port("host=127.0.0.1 port=PORT"),
             &[
-                "nothing is listening at 127.0.0.1 port 1",
+                &with_closed_port("nothing is listening at 127.0.0.1 port PORT"),
                 "onnection refused",
             ],
         ),

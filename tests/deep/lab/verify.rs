@@ -5,6 +5,7 @@ use std::net::TcpListener;
 use demo::service::ServiceBehaviour;
 use demo::verify::{ALL, Ended, Row, Side, TestServer, Which};
 
+use crate::support::closed_port::with_closed_port;
 use crate::support::cluster::shared;
 use crate::support::command::Place;
 
@@ -154,7 +155,7 @@ fn without_a_server_the_command_does_not_know() {
     for words in [vec!["lab", "verify"], vec!["lab", "verify", "--json"]] {
         let nowhere = Place::new().with(
             "UNSTUCK_LAB_SERVER_URL",
-            "postgres://lab@127.0.0.1:1/postgres",
+            &with_closed_port("postgres://lab@127.0.0.1:PORT/postgres"),
         );
         let ran = nowhere.run(&words);
         assert_eq!(ran.code, 3, "{ran:?}");

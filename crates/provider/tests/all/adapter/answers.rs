@@ -140,8 +140,11 @@ async fn a_slow_provider_and_a_lost_connection() {
     let garbled = Server::raw(b"HELLO\r\n\r\n").await;
     unreachable(&ask(lab(), &garbled, &only_ref()).await, "cut off");
 
-    // A port that no other test can be given.
-    let provider = HttpProvider::open(lab().at("http://127.0.0.1:1"), &|_| None, limits()).unwrap();
+    // The socket keeps its port from other programs, and never listens.
+    let closed = tokio::net::TcpSocket::new_v4().unwrap();
+    closed.bind(([127, 0, 0, 1], 0).into()).unwrap();
+    let address = format!("http://{}", closed.local_addr().unwrap());
+    let provider = HttpProvider::open(lab().at(address), &|_| None, limits()).unwrap();
     unreachable(&provider.lookup(&only_ref()).await, "no connection");
 }
 
