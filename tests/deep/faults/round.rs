@@ -136,7 +136,7 @@ impl Rounds {
                 self.stage.take_up().await;
             }
         }
-        self.finish().await;
+        Box::pin(self.finish()).await;
     }
 
     /// Checks that enough rounds met their moment and that the audit log is intact.

@@ -125,7 +125,7 @@ pub async fn the_same_seed_gives_the_same_rows(world: &World) {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_calm_day_without_traffic_has_no_payments() {
-    the_same_seed_gives_the_same_rows(&world("calm", 7).await).await;
+    Box::pin(the_same_seed_gives_the_same_rows(&world("calm", 7).await)).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
