@@ -1,7 +1,7 @@
 //! Carries out actions that have passed the safety checks of the `guard` crate. Before a payment is
 //! resumed, the provider is checked one last time.
 //!
-//! Every change of a record goes through [`Session::execute`]: that of the dialog for one payment,
+//! Every change of a record goes through `Session::execute`: that of the dialog for one payment,
 //! a plan's canary, and each of its batches.
 
 use super::finish_command::run_process;
