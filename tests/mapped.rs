@@ -5,6 +5,7 @@ mod beside;
 mod decided;
 mod holds;
 mod mistakes;
+mod orders;
 mod others;
 mod service;
 mod settlement;

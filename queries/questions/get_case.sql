@@ -20,6 +20,14 @@ near_payments_by_order AS MATERIALIZED (
 pays AS (
   SELECT p.* FROM of_order p WHERE p.scope = $1::text OR NOT p.has_record OR $1::text = 'payment'
 ),
+-- if orders.paid
+paid_rows AS MATERIALIZED (
+  SELECT p.id, p.order_id, p.amount, p.created_at, p.changed_at FROM pays p WHERE p.status = 'succeeded'
+  ORDER BY p.created_at DESC, p.id LIMIT $3::bigint
+),
+{order_states}
+,
+-- end
 its_code AS MATERIALIZED (
 -- if orders.code
   SELECT min(o.code) AS code FROM orders o WHERE o.id_raw = {(SELECT me.order_id FROM me) as orders.id}
@@ -229,6 +237,10 @@ seen AS (
   (SELECT 'payment', 1, p.created_at, p.id, jsonb_build_object('id', p.id, 'order', coalesce(p.order_id, p.id), 'scope', $1::text, 'key', p.key,
       'customer', p.customer_id, 'status', p.status, 'amount', p.amount, 'currency', p.currency, 'provider', p.provider, 'provider_ref', p.provider_ref,
       'created_at', p.created_at, 'updated_at', p.changed_at, 'order_code', (SELECT c.code FROM its_code c),
+-- if orders.paid
+      'order_state', (SELECT min(s.order_state) FROM order_states s WHERE s.id = p.id),
+      'order_status', (SELECT nullif(min(s.order_status), '') FROM order_states s WHERE s.id = p.id),
+-- end
       'timed_out', (lower(p.failure_reason) LIKE '%time%out%' OR p.key IN (SELECT t.key FROM timed_out t)) IS TRUE)
    FROM pays p ORDER BY p.created_at DESC, p.id LIMIT $3::bigint)
 -- if payments.order_id, payments.amount, payments.customer_id or payments.email or orders.email

@@ -209,6 +209,13 @@ async fn database(store: &PgStore, settings: &Settings) -> Vec<Finding> {
         }
         Err(error) => findings.push(unanswered(format!("test poll: {error}"))),
     }
+    let later = store.later_order_statuses().await.unwrap_or_default();
+    findings.extend(later.iter().map(|status| {
+        Finding::good(format!(
+            "order status {status} follows payment and raises no alarm. Add it to `paid` in \
+             the mapping's orders"
+        ))
+    }));
     findings.extend(database::indexes(store.missing_indexes().await));
     findings
 }

@@ -166,7 +166,10 @@ async fn every_query_and_rule_gives_the_rows_that_it_gives_on_one_server() {
     let _shards = spread(&mut ground).await;
     // A foreign table has no xmin, so the statements are compared without it.
     let profile = Profile::of(&mapping::built_in::schema(), Installed::Current);
-    let queries = NamedQuery::all().map(|query| profile.query(query).unwrap());
+    // These tables have no orders, so that query reads none of them.
+    let queries = NamedQuery::all()
+        .filter(|query| *query != NamedQuery::LaterStatuses)
+        .map(|query| profile.query(query).unwrap());
     // One transaction has one now().
     ground.run("BEGIN; SET LOCAL jit = off").await;
     let mut empty = Vec::new();

@@ -264,7 +264,7 @@ fn sort_statuses(status: Option<&Column>, rows: &[Values]) -> (Vec<String>, Vec<
             Some(MappedState::Refunded) => true,
             // An order has its first status before it is paid, even if most keep it until they are shipped.
             Some(MappedState::Created) => false,
-            _ if word.eq_ignore_ascii_case("pending") => false,
+            _ if word.eq_ignore_ascii_case("pending") || says_unpaid(&word) => false,
             Some(MappedState::Open | MappedState::Unknown) | None => {
                 count.paid > count.unpaid.saturating_mul(NEARLY_ALL)
             }
@@ -274,6 +274,14 @@ fn sort_statuses(status: Option<&Column>, rows: &[Values]) -> (Vec<String>, Vec<
         }
     }
     (paid, ended)
+}
+
+/// Whether a status says that the order is not paid. If its only orders have paid payments, they are stuck.
+fn says_unpaid(status: &str) -> bool {
+    let parts = words(status);
+    let has = |names: &[&str]| parts.iter().any(|part| names.contains(&part.as_str()));
+    has(&["unpaid", "cart", "basket", "draft"])
+        || (has(&["payment"]) && has(&["pending", "awaiting", "waiting", "arranging"]))
 }
 
 /// The condition of a column such as `paid` or `paid_at`.
@@ -294,4 +302,20 @@ fn paid_flag(table: &Table) -> Option<Source> {
             is_time.then(|| Source::Where(format!("{} IS NOT NULL", column.written)))
         }
     })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn waiting_for_payment_is_unpaid_and_waiting_for_shipment_is_not() {
+        let statuses = [
+            "PENDING_PAYMENT",
+            "cart",
+            "awaiting_shipment",
+            "payment_received",
+        ];
+        assert_eq!(statuses.map(says_unpaid), [true, true, false, false]);
+    }
 }

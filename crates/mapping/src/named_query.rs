@@ -56,6 +56,8 @@ pub enum NamedQuery {
     LiveState,
     /// The rows about an order, for a support case.
     Case,
+    /// The order statuses that follow payment and are not mapped as paid.
+    LaterStatuses,
     /// Who else, for one cause of a double charge. There is none for [`Cause::Unknown`].
     #[strum(disabled)]
     Others(Cause),

@@ -37,6 +37,9 @@ pub enum Severity {
     Critical,
 }
 
+/// The ids of the built-in rules that compare a payment with its order.
+pub const ORDER_RULES: [&str; 2] = ["I17", "I18"];
+
 /// The metadata that a rule's file declares.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Rule {

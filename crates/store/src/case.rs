@@ -68,6 +68,11 @@ impl PgStore {
         Ok(known.then(|| Box::new(case)))
     }
 
+    /// Returns the statuses of recent orders that follow payment and that the mapping does not list as paid.
+    pub async fn later_order_statuses(&self) -> Result<Vec<String>, StoreError> {
+        Ok(self.ask(NamedQuery::LaterStatuses, &[]).await?.0)
+    }
+
     /// Fails when the rows that are read now may not be all: on a standby that is behind, under row security.
     pub async fn sees_all_rows(&self) -> Result<(), StoreError> {
         let bound = self.bound().await?;

@@ -186,6 +186,12 @@ pub struct PaymentRow {
     /// The order number that customers quote, where the orders table has one besides its id.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub order_code: Option<OrderId>,
+    /// Present if the payment has succeeded and its order is not in the mapping's state `paid`.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub order_state: Option<OrderState>,
+    /// The status of such an order, as the application writes it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub order_status: Option<String>,
     /// The namespace of its key.
     pub scope: Option<Scope>,
     /// The key it was made under.
@@ -209,6 +215,33 @@ pub struct PaymentRow {
     /// The reason why its provider cannot be queried, if there is one.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub coverage: Option<Coverage>,
+}
+
+/// What became of an order that is not in the state `paid` although its payment has succeeded. The
+/// most serious state comes first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum OrderState {
+    Missing,
+    Cancelled,
+    Unpaid,
+    /// Neither the name of its status nor other orders show what the status means.
+    UnknownStatus,
+    /// There may be an ordinary reason, such as an archived order or an ended subscription.
+    Undecided,
+    /// Our database records a refund, a return or a dispute.
+    Refunded,
+    /// The payment may be a deposit, or a part of it was refunded.
+    PartlyPaid,
+    /// Its status follows payment, as `shipped` does, and the mapping does not list it.
+    LaterStatus,
+}
+
+impl OrderState {
+    /// Whether the customer is known to have no paid order.
+    pub fn is_unserved(self) -> bool {
+        matches!(self, Self::Missing | Self::Cancelled | Self::Unpaid)
+    }
 }
 
 /// The reason why a payment cannot be looked up at any configured provider.

@@ -14,12 +14,12 @@ mod nearby;
 
 pub use lookup_summary::lookup_summary;
 
-use super::case::{Case, MAY_BE_FOREIGN, PaymentRow, RecordStep};
-use crate::verdict::{Next, Triage, judge};
+use super::case::{Case, MAY_BE_FOREIGN, OrderState, PaymentRow, RecordStep};
+use crate::verdict::{Next, Triage, Verdict, judge};
 use payments::application::Instruction;
 use payments::calibration::Calibration;
 use payments::evidence::reported::{ReportLine, ReportedChange, says};
-use payments::evidence::{Absence, ChargeOwner, Evidence, LookupOutcome, Observed};
+use payments::evidence::{Absence, ChargeOwner, Class, Evidence, LookupOutcome, Observed};
 use payments::ids::{ProviderName, ProviderRef, RecordId};
 use payments::policy::{Context, ProviderTerms};
 use payments::record::{RecordDetail, RecordStatus};
@@ -80,9 +80,15 @@ pub fn answer(
     (case, triage)
 }
 
-/// Returns the application's own steps for the records of a case, if the next step is to resume them.
+/// Returns the application's own steps for the records of a case, if the next step is to resume them
+/// or if only their order is left to complete.
 pub fn application_steps<'c>(case: &'c Case, triage: &Triage) -> Vec<&'c str> {
-    let steps = case.steps.iter().filter(|_| triage.next == Next::Resume);
+    let is_unserved = triage.verdict == Verdict::PaidNotRecorded && triage.next == Next::Escalate;
+    let is_due = |step: &&RecordStep| match step.next {
+        Some(_) => triage.next == Next::Resume,
+        None => is_unserved,
+    };
+    let steps = case.steps.iter().filter(is_due);
     steps
         .filter_map(|step| step.instruction.as_deref())
         .collect()
@@ -216,6 +222,9 @@ fn step(case: &Case, key: &KeyFile<'_>, context: &Context, now: Instant) -> Reco
             .and_then(|detail| Instruction::for_step(detail, &decision.step))
             .map(|own| own.text());
         (step.next, step.why, step.look_again) = support_step(decision.row, decision.step.clone());
+        if step.next.is_none() {
+            step.instruction = step_to_complete_order(case, key);
+        }
     }
     let found_nothing = key
         .evidence
@@ -246,6 +255,28 @@ fn step(case: &Case, key: &KeyFile<'_>, context: &Context, now: Instant) -> Reco
         unpaid.apply(&decision.step, &mut step);
     }
     step
+}
+
+/// Returns the application's step for a finished payment whose order is unpaid or missing. Whether
+/// to restore a cancelled order is for a person to decide.
+fn step_to_complete_order(case: &Case, key: &KeyFile<'_>) -> Option<String> {
+    let row = case.payments.iter().flatten().find(|row| {
+        row.is_of(key.id)
+            && matches!(
+                row.order_state,
+                Some(OrderState::Unpaid | OrderState::Missing)
+            )
+    })?;
+    let stored = row.provider_ref.as_ref()?;
+    let mut charges = latest_answer(key).into_iter().flat_map(Evidence::charges);
+    let charge = charges.find(|hit| hit.class == Class::Succeeded && hit.is(stored))?;
+    // Only a resume runs the command of `[finish]`, and a finished payment cannot be resumed.
+    let step = Instruction::to_record(key.detail?, charge)?
+        .sentences
+        .join(" ");
+    (!step.is_empty()).then(|| {
+        format!("{step} The application may refund the charge if it cannot complete the order.")
+    })
 }
 
 /// Whether the provider found a charge, and may not have listed another one yet: a search index lags behind.

@@ -27,6 +27,7 @@ mod nearby;
 mod next;
 mod not_queried;
 mod note;
+mod order;
 mod other_method;
 mod place;
 mod report;

@@ -23,6 +23,7 @@ fn feature_of_query(query: &str) -> Option<&'static str> {
         "get_unknown" => "the list of payments with unknown outcome",
         "get_rates" | "get_rates_start" => "the rates of HTTP 409 and 422",
         "get_offenders" => "the list of clients that get HTTP 409 or 422",
+        "get_later_statuses" => "the check of order statuses",
         "get_made" => "the check for new payments after a failover",
         "get_providers" => "statistics of provider calls",
         "get_recoverer" => "the recoverer's status",

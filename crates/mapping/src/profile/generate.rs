@@ -9,6 +9,7 @@ use crate::template::Templates;
 use crate::vet::tables_read_by;
 use crate::{Relation, Schema, Source, Table};
 use monitor::snapshot::Signal;
+use payments::rule::ORDER_RULES;
 use payments::terms::{DirectWrites, Orders};
 use payments::time::Seconds;
 use triage::case::OrderPaid;
@@ -56,6 +57,12 @@ fn write(schema: &Schema, installed: Installed) -> Profile {
             Signal::Pending,
             "open payments count as unknown outcomes".to_owned(),
         );
+    }
+    // Many payment services keep no orders, so nothing is missing from their mapping.
+    if schema.table(Relation::Orders).is_none() {
+        profile
+            .rules_off
+            .retain(|(rule, _)| !ORDER_RULES.contains(&rule.id.as_str()));
     }
     for file in &mut profile.rules {
         file.proof = file

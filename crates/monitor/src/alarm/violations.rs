@@ -25,6 +25,8 @@ const WORDING: &[(&str, &str, &str, &str)] = &[
     ("I13", "paid order has stalled or is being rolled back", "paid orders have stalled or are being rolled back", ""),
     ("I14", "payment was marked failed without a provider response: it may be charged", "payments were marked failed without a provider response: they may be charged", ""),
     ("I15", "key was refused although its retry was valid", "keys were refused although their retries were valid", ""),
+    ("I17", "paid payment has no paid order", "paid payments have no paid order", ""),
+    ("I18", "paid payment has an order of unknown status", "paid payments have orders of unknown status", ""),
     ("P1", "charge is not recorded as paid in our database", "charges are not recorded as paid in our database", ""),
     ("P2", "extra charge was made for an order that is already paid", "extra charges were made for orders that are already paid", "too much"),
     ("P3", "paid payment has no charge of its amount", "paid payments have no charge of their amount", ""),

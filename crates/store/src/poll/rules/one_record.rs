@@ -2,7 +2,7 @@
 
 use monitor::store_error::StoreError;
 use payments::record::Record;
-use payments::rule::{Breach, Rule};
+use payments::rule::{Breach, ORDER_RULES, Rule};
 use payments::time::{Instant, Seconds};
 
 use super::{Stretch, request, unanswerable};
@@ -28,6 +28,8 @@ impl PgStore {
             .rules
             .iter()
             .filter(|file| unanswerable(file, policy).is_none())
+            // The application may update the order some time after the payment.
+            .filter(|file| !ORDER_RULES.contains(&file.rule.id.as_str()))
         {
             let around = |at: &Instant| {
                 let stretch = Stretch {

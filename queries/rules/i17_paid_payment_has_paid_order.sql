@@ -1,0 +1,15 @@
+-- id: I17
+-- sentence: The order of a succeeded payment is paid within five minutes.
+-- severity: critical
+-- cadence: 30s
+-- next: Open triage for the order. Complete the order in your application, or refund the charge and record the refund. If its status means paid, add it to `paid` in the mapping.
+-- roles: orders.paid, payments.order_id, payments.succeeded
+WITH
+{paid_rows_due}
+{order_states}
+SELECT s.scope, s.key, s.order_id, s.id AS payment_id, s.provider_ref AS ref, s.amount, s.currency, s.changed_at AS at,
+  'the payment succeeded, but its order is ' || s.order_state || coalesce(' (status ' || nullif(s.order_status, '') || ')', '') AS detail
+FROM order_states s
+WHERE s.order_state IN ('unpaid', 'cancelled', 'missing')
+ORDER BY s.changed_at DESC, s.id
+LIMIT 10000
