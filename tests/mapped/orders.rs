@@ -8,7 +8,7 @@ use store::postgres::PgStore;
 use triage::case::OrderState;
 
 use super::service::{self, Service};
-use super::{audited, opened};
+use super::{assess, audited, opened};
 
 /// Payment N belongs to order N. Orders from 40 on have no payment, and order 4 does not exist.
 const TABLES: &str = "
@@ -149,4 +149,27 @@ async fn a_ticket_stays_open_until_the_order_is_paid() {
         let found = json!([answer["verdict"], answer["next"], steps]);
         assert_eq!(found, expected, "{answer:#}");
     }
+}
+
+#[tokio::test]
+async fn paid_twice_counts_charges_and_not_rows() {
+    let tables = format!(
+        "{TABLES}; UPDATE payments SET charge = 'ch_' || id;
+         INSERT INTO payments (id, order_id, charge) VALUES (31, 1, 'ch_1'), (35, 5, 'ch_35'), (39, 9, 'ch_39')"
+    );
+    let (_ground, store) = opened(&tables, MAPPING).await;
+    let mut snapshot = audited(&store).await;
+    assert_eq!(violating_orders(&snapshot, "I1"), [5]);
+    assert_eq!(violating_orders(&snapshot, "I4"), [1]);
+
+    let names_money = |snapshot: &Snapshot| {
+        let mut alarms = assess(snapshot).alarms.into_iter();
+        let alarm = alarms.find(|alarm| alarm.rule.as_deref() == Some("I1"));
+        !alarm.unwrap().money.is_empty()
+    };
+    assert!(names_money(&snapshot));
+    let mut not_charged = snapshot.rules[0].clone();
+    not_charged.rule.id = "P3".into();
+    snapshot.rules.push(not_charged);
+    assert!(!names_money(&snapshot));
 }

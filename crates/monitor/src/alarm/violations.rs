@@ -1,10 +1,13 @@
 //! Alarms for violated rules. They describe what happened, as in "2 orders were paid more than
 //! once".
 
+use std::collections::BTreeSet;
+
 use super::{Alarm, Level};
 use crate::snapshot::Snapshot;
 use payments::live::is_live_rule;
-use payments::rule::{RuleReport, RuleState, Severity};
+use payments::money::Totals;
+use payments::rule::{Breach, RuleReport, RuleState, Severity};
 
 /// The alarm texts of the built-in rules. Each row has the rule's id, the text for one violation, the
 /// text for several, and the words after the sum of money. Custom rules use their own description.
@@ -47,10 +50,10 @@ pub(super) fn alarms(snapshot: &Snapshot) -> Vec<Alarm> {
                     Severity::Unclear => Level::NotKnown,
                     Severity::Caution => Level::Caution,
                 };
-                let (what, consequence) = describe_violations(report);
+                let (what, consequence) = describe_violations(report, &snapshot.rules);
                 let next = format!("See rule {} in tab 5. {}", report.rule.id, report.rule.next);
                 let rule = Some(report.rule.id.clone());
-                let (money, since) = (report.money(), Some(*since));
+                let (money, since) = (money_affected(report, &snapshot.rules), Some(*since));
                 alarms.push(Alarm {
                     consequence,
                     money,
@@ -84,8 +87,31 @@ pub(super) fn alarms(snapshot: &Snapshot) -> Vec<Alarm> {
     alarms
 }
 
+/// Returns a rule's violations without those of I1 that may not be double charges, because the
+/// provider has no matching charge for one of the order's paid rows.
+fn uncontested<'r>(report: &'r RuleReport, all: &[RuleReport]) -> Vec<&'r Breach> {
+    let contested: BTreeSet<_> = all
+        .iter()
+        .filter(|other| report.rule.id == "I1" && matches!(other.rule.id.as_str(), "P3" | "P5"))
+        .flat_map(RuleReport::breaches)
+        .filter_map(|breach| breach.order.as_ref())
+        .collect();
+    let stands = |breach: &&Breach| {
+        breach
+            .order
+            .as_ref()
+            .is_none_or(|order| !contested.contains(order))
+    };
+    report.breaches().iter().filter(stands).collect()
+}
+
+fn money_affected(report: &RuleReport, all: &[RuleReport]) -> Totals {
+    let breaches = uncontested(report, all).into_iter();
+    breaches.filter_map(|breach| breach.money.clone()).collect()
+}
+
 /// Returns a summary of a rule's violations, and a sentence about the money affected.
-pub fn describe_violations(report: &RuleReport) -> (String, String) {
+pub fn describe_violations(report: &RuleReport, all: &[RuleReport]) -> (String, String) {
     let count = report.count();
     let Some((_, one, several, money)) = WORDING.iter().find(|(id, ..)| *id == report.rule.id)
     else {
@@ -100,6 +126,18 @@ pub fn describe_violations(report: &RuleReport) -> (String, String) {
             format!("The rule: {}", report.rule.sentence),
         );
     };
+    if uncontested(report, all).len() < report.breaches().len() {
+        let orders = if count == "1" {
+            "order has"
+        } else {
+            "orders have"
+        };
+        return (
+            format!("{count} {orders} several paid payment rows"),
+            "The provider does not confirm a charge for every row. Refund only what triage names."
+                .to_owned(),
+        );
+    }
     let what = format!("{count} {}", if count == "1" { one } else { several });
     let total = report.money();
     // The amount is a lower bound, because only one payment is listed for an order that was paid

@@ -443,7 +443,7 @@ impl Story {
             match &report.state {
                 RuleState::Violated { .. } => {
                     agrees = false;
-                    let (what, means) = alarm::describe_violations(report);
+                    let (what, means) = alarm::describe_violations(report, &snapshot.rules);
                     let money = if means.is_empty() {
                         report.money().to_string()
                     } else {
