@@ -169,9 +169,8 @@ async fn pretix_is_told_the_charge_event() {
     goes_from_init_to_a_recorded_payment(pretix()).await;
 }
 
-#[tokio::test(flavor = "multi_thread")]
-async fn vendure_has_no_payment_row_until_its_event_arrives() {
-    goes_from_init_to_a_recorded_payment(Application {
+fn vendure() -> Application {
+    Application {
         name: "Vendure",
         fixture: include_str!("fixtures/presets/vendure.sql"),
         metadata: [
@@ -181,27 +180,33 @@ async fn vendure_has_no_payment_row_until_its_event_arrives() {
         paid_order: "AAAAA",
         stuck_payment: "BBBBB",
         step: "Send event evt_intent_stuck (payment_intent.succeeded) again.",
-    })
-    .await;
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn saleor_has_a_checkout_in_place_of_the_order() {
+async fn vendure_has_no_payment_row_until_its_event_arrives() {
+    goes_from_init_to_a_recorded_payment(vendure()).await;
+}
+
+fn saleor() -> Application {
     let id = |end: &str| json!({ "saleor_transaction_id": format!("VHJhbnNhY3Rpb25JdGVtOjAwMDAwMDAwLTAwMDAtNDAwMC04MDAwLTAwMDAwMDAwMDAx{end}") });
-    goes_from_init_to_a_recorded_payment(Application {
+    Application {
         name: "Saleor",
         fixture: include_str!("fixtures/presets/saleor.sql"),
         metadata: [id("MQ=="), id("Mg==")],
         paid_order: "1001",
         stuck_payment: "00000000-0000-4000-8000-000000000012",
         step: "MDAxMg==, the type CHARGE_SUCCESS, the pspReference pi_stuck and the amount 25.00.",
-    })
-    .await;
+    }
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn medusa_is_linked_by_its_payment_session() {
-    goes_from_init_to_a_recorded_payment(Application {
+async fn saleor_has_a_checkout_in_place_of_the_order() {
+    goes_from_init_to_a_recorded_payment(saleor()).await;
+}
+
+fn medusa() -> Application {
+    Application {
         name: "Medusa",
         fixture: include_str!("fixtures/presets/medusa.sql"),
         metadata: [
@@ -211,8 +216,12 @@ async fn medusa_is_linked_by_its_payment_session() {
         paid_order: "1001",
         stuck_payment: "payses_12",
         step: "evt_intent_stuck",
-    })
-    .await;
+    }
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn medusa_is_linked_by_its_payment_session() {
+    goes_from_init_to_a_recorded_payment(medusa()).await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
@@ -333,4 +342,61 @@ async fn a_preset_that_does_not_fit_or_is_ignored_leaves_the_general_path() {
     let shop = Shop::open(&pretix(), "").await;
     assert!(!shop.init(&["--no-preset"]).contains("preset"));
     assert!(!shop.config().contains("From the preset"));
+}
+
+/// Cancels the paid order, which each of `names` must find, and then records its refund.
+async fn reports_a_cancelled_order_until_it_is_refunded(
+    application: Application,
+    names: &[&str],
+    cancel: &str,
+    refund: &str,
+) {
+    let mut shop = Shop::open(&application, cancel).await;
+    shop.init(&[]);
+    for name in names {
+        let answer = shop.json(&["triage", name, "--lookup"]);
+        assert_eq!(answer["order_code"], application.paid_order, "{answer}");
+        assert_eq!(answer["verdict"], "paid_not_recorded", "{answer}");
+    }
+    let assert_violated = |shop: &Shop, value: u8| {
+        let metrics = shop.place.run(&["check", "--format", "prometheus"]).output;
+        let sample = format!("unstuck_rule_broken{{rule=\"I17\"}} {value}");
+        assert!(metrics.lines().any(|line| line == sample), "{metrics}");
+    };
+    assert_violated(&shop, 1);
+    sql::run(&mut shop.admin, refund).await.unwrap();
+    assert_violated(&shop, 0);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn medusa_shows_cancelled_orders_and_refunds() {
+    reports_a_cancelled_order_until_it_is_refunded(
+        medusa(),
+        &["1001", "order_1", "cart_1"],
+        "UPDATE \"order\" SET status = 'canceled'; INSERT INTO refund VALUES ('ref_1', 'pay_1', 25, 'failed')",
+        "INSERT INTO refund VALUES ('ref_2', 'pay_1', 20, 'succeeded')",
+    )
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn saleor_shows_cancelled_orders_and_refunds() {
+    reports_a_cancelled_order_until_it_is_refunded(
+        saleor(),
+        &["1001", "token-1001"],
+        "UPDATE order_order SET status = 'canceled', checkout_token = 'token-' || number; UPDATE payment_payment SET id = 1001",
+        "UPDATE payment_transactionitem SET charged_value = 5, refunded_value = 20 WHERE id = 11",
+    )
+    .await;
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn vendure_shows_cancelled_orders_and_refunds() {
+    reports_a_cancelled_order_until_it_is_refunded(
+        vendure(),
+        &["AAAAA"],
+        "UPDATE \"order\" SET state = 'Cancelled' WHERE code = 'AAAAA'",
+        "INSERT INTO refund SELECT id, id, 'Settled', amount FROM payment WHERE state = 'Settled'",
+    )
+    .await;
 }

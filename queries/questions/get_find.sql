@@ -49,6 +49,18 @@ WITH paid AS (
   WHERE p.order_id_raw IN (SELECT {o.id as payments.order_id} FROM orders o WHERE o.code_raw = {$1 as orders.code} AND o.id <> $1::text)
   ORDER BY p.created_at_raw DESC, p.id_raw LIMIT $2::bigint)
 -- end
+-- if orders.other_id
+  UNION ALL
+  (SELECT p.scope, p.key, p.order_id, p.id, p.created_at, p.amount, p.currency, 'order' AS why, 1 AS nth FROM payments p
+  WHERE p.order_id_raw IN (SELECT {o.id as payments.order_id} FROM orders o WHERE o.other_id_raw = {$1 as orders.other_id} AND o.id <> $1::text)
+  ORDER BY p.created_at_raw DESC, p.id_raw LIMIT $2::bigint)
+-- end
+-- if orders.cart_id
+  UNION ALL
+  (SELECT p.scope, p.key, p.order_id, p.id, p.created_at, p.amount, p.currency, 'order' AS why, 1 AS nth FROM payments p
+  WHERE p.order_id_raw IN (SELECT {o.id as payments.order_id} FROM orders o WHERE o.cart_id_raw = {$1 as orders.cart_id} AND o.id <> $1::text)
+  ORDER BY p.created_at_raw DESC, p.id_raw LIMIT $2::bigint)
+-- end
 -- if orders.email
   UNION ALL
   (SELECT p.scope, p.key, p.order_id, p.id, p.created_at, p.amount, p.currency, 'e-mail' AS why, 7 AS nth FROM payments p

@@ -108,6 +108,8 @@ const IDEMPOTENCY_KEYS: Roles = &[
 const ORDERS: Roles = &[
     ("id", Id, true),
     ("code", Id, false),
+    ("other_id", Id, false),
+    ("cart_id", Id, false),
     ("currency", Text, false),
     ("email", Text, false),
     ("status", Text, false),

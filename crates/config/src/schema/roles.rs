@@ -234,6 +234,11 @@ const ORDERS: Descriptions = &[
         "The order's id, as `order_id` of the payments holds it.",
     ),
     ("code", "The order number that customers quote."),
+    ("other_id", "Another id of the order, for support searches."),
+    (
+        "cart_id",
+        "The cart or checkout that the order came from, for support searches.",
+    ),
     (
         "paid",
         "The order is paid. A decision that waits for your service stays open until the \
