@@ -138,6 +138,22 @@ async fn paid_rows_are_compared_with_their_charges() {
 }
 
 #[tokio::test]
+async fn a_refunded_row_is_compared_with_the_refunded_amount() {
+    let mut shop = Shop::open().await;
+    for order in [10, 11] {
+        shop.sell(order, HOUR).await;
+        shop.set(order, "state = 'refunded'").await;
+        shop.stripe.refund(&order.to_string(), 200);
+    }
+    let recorded =
+        "INSERT INTO returns (pay, cents) SELECT id, 200 FROM pays WHERE cart = 'ord-11'";
+    shop.ground.run(recorded).await;
+    let summary = update(&mut shop.reconciler(), 0).await.remove(0);
+    assert_eq!(findings(&summary), ["pi_10 not_refunded"]);
+    assert_eq!(summary.findings[0].money.as_ref().unwrap().minor, 300);
+}
+
+#[tokio::test]
 async fn a_declined_attempt_before_the_successful_one_is_no_finding() {
     let mut shop = Shop::open().await;
     shop.sell(10, HOUR).await;

@@ -27,7 +27,7 @@ pub enum FindingKind {
     Refunded,
     Disputed,
     ChargedBack,
-    /// The row is refunded, and the provider still has the money.
+    /// The row is refunded, and the provider still has all or part of the money.
     NotRefunded,
     /// The order was paid once, but not by the charge that its row stores.
     OtherCharge,

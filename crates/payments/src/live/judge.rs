@@ -469,13 +469,27 @@ fn mismatch(charge: &Tracked, recorded: &RowMatch) -> Option<Disagreement> {
         return says(FindingKind::UnknownId, row.money.clone(), what);
     }
     let class = charge.charge.class;
+    let refunded = Money::new(charge.refunded(), taken.currency.code());
     if row.state == RowState::Refunded {
-        return if class == Class::Succeeded && charge.refunded() == 0 {
+        if !matches!(class, Class::Succeeded | Class::Refunding) {
+            return None;
+        }
+        if refunded.minor == 0 {
             let what = "the provider shows no refund".to_owned();
-            says(FindingKind::NotRefunded, Some(taken), what)
-        } else {
-            None
+            return says(FindingKind::NotRefunded, Some(taken), what);
+        }
+        // Some applications use one status for full and partial refunds, and record the amount.
+        let expected = match recorded.recorded_refunds {
+            0 => row.money.as_ref().unwrap_or(&taken).minor,
+            recorded => recorded,
         };
+        let missing = expected.min(taken.minor).saturating_sub(refunded.minor);
+        if missing <= 0 {
+            return None;
+        }
+        let what = format!("only {refunded} of {taken} was refunded");
+        let missing = Money::new(missing, taken.currency.code());
+        return says(FindingKind::NotRefunded, Some(missing), what);
     }
     let is_recorded = |minor: i64| recorded.recorded_refunds >= minor;
     match class {
@@ -495,7 +509,6 @@ fn mismatch(charge: &Tracked, recorded: &RowMatch) -> Option<Disagreement> {
         // Many applications call these paid. They are read again until they are final.
         Class::Pending | Class::Authorised | Class::Unrecognised => None,
         Class::Succeeded | Class::Refunding | Class::Reversed => {
-            let refunded = Money::new(charge.refunded(), taken.currency.code());
             let left = taken.minor.saturating_sub(refunded.minor);
             match &row.money {
                 Some(ours) if ours.currency == taken.currency && ours.minor == left => None,
