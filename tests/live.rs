@@ -5,6 +5,7 @@ mod check;
 mod console;
 mod databases;
 mod findings;
+mod gateways;
 mod saved_state;
 
 use std::sync::Arc;

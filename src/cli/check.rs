@@ -145,9 +145,11 @@ impl Verdict {
             .into_iter()
             .chain(waiting_sentence(&snapshot, snapshot.db_now));
         let more = more.chain(alarm::decided::remark(&snapshot, &assessment));
+        let is_unasked = assessment.alarms.is_empty() && snapshot.live.is_empty();
         let worst = alarm::check_line(&assessment, snapshot.db_now);
         let more = more.chain(responses::sentence(&snapshot, &worst));
         let more = more.chain(live::sentences(&snapshot));
+        let more = more.chain(is_unasked.then(|| live::NO_PROVIDER.to_owned()));
         let more = more.chain(snapshot.remarks.clone());
         let line = more.fold(worst, |line, more| format!("{line} {more}."));
         Self {

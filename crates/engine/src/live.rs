@@ -128,6 +128,7 @@ impl Reconciler {
             every: policy.compare_every,
             filter: policy.compare_filter,
             settings: settings.to_string(),
+            capabilities: setup.provider.capabilities(),
         };
         let databases = Databases::new(setup.databases);
         Self {
@@ -305,12 +306,20 @@ impl Reconciler {
         }
     }
 
-    /// Publishes what a round has found so far, so that a console need not wait for the oldest charges.
+    /// Publishes what a round has found so far, so that a console need not wait for the oldest
+    /// charges, and a command that is cut short can say how far it got.
     async fn show_progress(&mut self, state: &ReconciliationState, now: Instant) {
-        if self.cadence == Cadence::Continuous && self.databases.problem().is_none() {
+        let progress = match self.cadence {
+            Cadence::Continuous => Progress::Finished,
+            Cadence::Once | Cadence::UntilComplete if *state.phase() == Phase::CatchingUp => {
+                Progress::CatchingUp
+            }
+            Cadence::Once | Cadence::UntilComplete => return,
+        };
+        if self.databases.problem().is_none() {
             self.state = state.clone();
             self.read_acknowledgements().await;
-            self.publish(now, Progress::Finished);
+            self.publish(now, progress);
         }
     }
 

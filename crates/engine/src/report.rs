@@ -180,6 +180,13 @@ fn findings(snapshot: &Snapshot, report: &mut Report) -> Vec<RecordId> {
                 summary.provider
             ));
         }
+        for gap in &summary.not_covered {
+            report.limits.push(format!(
+                "The comparison with {} does not cover {}.",
+                summary.provider,
+                gap.describe()
+            ));
+        }
         for finding in summary
             .findings
             .iter()

@@ -4,11 +4,13 @@
 //! one series of requests to the provider. It returns its next [`Step`], and the caller performs
 //! the IO and passes in the results. Nothing here does IO or reads a clock.
 
+mod capabilities;
 mod coverage;
 mod filter;
 mod finding;
 mod judge;
 mod key;
+mod list_check;
 mod open_payments;
 mod round;
 mod rows;
@@ -16,6 +18,7 @@ mod state;
 mod summary;
 mod tracked;
 
+pub use capabilities::{Capabilities, Gap, ListItems, ListTerms, SelectedBy};
 pub use filter::ChargeFilter;
 pub use finding::{Finding, FindingKey, FindingKind};
 pub use key::{KeyFormat, key_text};

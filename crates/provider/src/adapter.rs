@@ -258,6 +258,10 @@ pub struct LookUp {
     /// The condition for items of a list that are charges. Other items are left out.
     pub only: Option<Condition>,
     pub sorting: Sorting,
+    /// How long a charge may take to appear in a list by time.
+    pub lag: Seconds,
+    /// The longest period that one request may name.
+    pub longest_period: Option<Seconds>,
     pub detail: Detail,
     /// The id that every result is checked against on our side. With `None`, the provider lists all
     /// charges of a period, and any of our ids makes a charge ours.
@@ -337,6 +341,8 @@ pub enum Sorting {
     Filtered,
     /// It has no filter, and is read from the newest charge back to the start of the period.
     NewestFirst,
+    /// It has neither a filter nor an order, so all of it is read.
+    Unsorted,
 }
 
 /// Whether the items of a list are complete charges or summaries.
@@ -365,7 +371,7 @@ pub enum Usage {
     IfUsed,
     /// Always, and it is the list that live reconciliation reads.
     ReconciliationToo,
-    /// Always, but it lags too far behind for live reconciliation.
+    /// Always, but live reconciliation does not read it.
     LookUpsOnly,
 }
 

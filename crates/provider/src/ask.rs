@@ -127,9 +127,13 @@ impl<'q> ListCondition<'q> {
             Self::MadeIn(window) => {
                 // The period is sent in whole seconds, and providers include all of its first and
                 // last second.
-                let inside = charge.created_at.zip(window).is_some_and(|(at, span)| {
-                    (span.from.timestamp()..=span.to.timestamp()).contains(&at.timestamp())
-                });
+                let times = [charge.created_at, charge.updated_at];
+                let inside = times
+                    .into_iter()
+                    .filter_map(|at| at.zip(window))
+                    .any(|(at, span)| {
+                        (span.from.timestamp()..=span.to.timestamp()).contains(&at.timestamp())
+                    });
                 if inside {
                     Ok(())
                 } else {

@@ -28,6 +28,7 @@ use super::condition::Condition;
 use super::declared::{self, Mistake, Reading, Section};
 use super::json::Pointer;
 use super::object::ObjectKind;
+use look_up::Purpose;
 
 pub fn read(text: &str) -> Result<Adapter, Vec<Mistake>> {
     let reading = Reading::new(text);
@@ -65,10 +66,13 @@ fn adapter(mut top: Section<'_>) -> Adapter {
     for object in &mut objects {
         object.pair_with(&main.fields);
     }
-    let read_look_up = |section| look_up::read(section, &absent, &objects, scheme);
+    let read_look_up =
+        |section| look_up::read(section, &absent, &objects, scheme, Purpose::Charges);
+    let read_changes =
+        |section| look_up::read(section, &absent, &objects, scheme, Purpose::Changes);
     let look_ups = look_ups.into_iter().map(read_look_up).collect();
     let reconciliation_list = top.section("sweep").map(read_look_up);
-    let changes = top.sections("changes").into_iter().map(read_look_up);
+    let changes = top.sections("changes").into_iter().map(read_changes);
     let changes = changes.collect();
     let kind = required(&mut top, "name", text);
     let adapter = Adapter {

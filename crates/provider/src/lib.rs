@@ -19,6 +19,7 @@ mod answer;
 mod ask;
 mod auth;
 mod calibrate;
+mod capabilities;
 mod caveats;
 mod clock;
 mod conclude;

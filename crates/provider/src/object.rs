@@ -129,6 +129,8 @@ pub struct Fields {
     pub currency: Option<Pointer>,
     /// The creation time, in Unix seconds or RFC 3339.
     pub created: Option<Pointer>,
+    /// The time of the last update, where lists select by it.
+    pub updated: Option<Pointer>,
     /// The mode: `true` or `"live"`, `false` or `"test"`.
     pub live: Option<Pointer>,
     pub customer: Option<Pointer>,

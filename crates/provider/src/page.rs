@@ -58,8 +58,8 @@ impl Page {
                 add(&item.clone().with_member(PARENT, entry.clone()));
             }
         }
-        if let (Sorting::NewestFirst, Some(window)) = (look_up.sorting, window) {
-            page.keep_period(window)?;
+        if let Some(window) = window.filter(|_| look_up.sorting != Sorting::Filtered) {
+            page.keep_period(window, look_up.sorting)?;
         }
         Ok(page)
     }
@@ -73,15 +73,16 @@ impl Page {
     }
 
     /// Applies the period on our side, for a provider that has no filter by time.
-    fn keep_period(&mut self, window: Window) -> Result<(), String> {
+    fn keep_period(&mut self, window: Window, sorting: Sorting) -> Result<(), String> {
         let second = |charge: &Charge| charge.created_at.map(|at| at.timestamp());
         let newest = self.charges.first().and_then(second);
         let oldest = self.charges.last().and_then(second);
-        if newest < oldest {
+        let is_sorted = sorting == Sorting::NewestFirst;
+        if is_sorted && newest < oldest {
             return Err("the list does not begin with the newest charge".to_owned());
         }
         let period = window.from.timestamp()..=window.to.timestamp();
-        self.is_past_period = oldest.is_some_and(|at| at < *period.start());
+        self.is_past_period = is_sorted && oldest.is_some_and(|at| at < *period.start());
         self.charges
             .retain(|charge| second(charge).is_none_or(|at| period.contains(&at)));
         Ok(())

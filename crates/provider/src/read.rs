@@ -41,6 +41,7 @@ pub struct Charge {
     order: Option<OrderId>,
     money: Option<Money>,
     pub created_at: Option<Instant>,
+    pub updated_at: Option<Instant>,
     /// The response, kept while the charge's follow-up request has yet to be sent.
     pub source: Option<Json>,
     /// The complete charge, or the reason why it cannot be read. The reason names fields, never
@@ -51,7 +52,7 @@ pub struct Charge {
 pub fn charge(adapter: &Adapter, object: &ObjectKind, json: &Json) -> Charge {
     let fields = &object.fields;
     let read = |at: Option<&Pointer>| text(json, at, "").ok().flatten();
-    let link_fields = link_fields(adapter, json);
+    let link_fields = link_fields(adapter, object, json);
     let wrapper_fields = link_fields
         .keys()
         .filter(|_| object.role == ObjectRole::Wrapper)
@@ -71,6 +72,7 @@ pub fn charge(adapter: &Adapter, object: &ObjectKind, json: &Json) -> Charge {
         order: read(fields.order.as_ref()).map(OrderId::new),
         money: asked_for(adapter, fields, json).ok(),
         created_at: instant_at(adapter, json, fields.created.as_ref()),
+        updated_at: instant_at(adapter, json, fields.updated.as_ref()),
         whole: observed(adapter, object, json),
     }
 }
@@ -188,7 +190,7 @@ fn add_new(known: &mut Vec<ProviderRef>, more: impl IntoIterator<Item = Provider
     }
 }
 
-fn link_fields(adapter: &Adapter, json: &Json) -> LinkFields {
+fn link_fields(adapter: &Adapter, object: &ObjectKind, json: &Json) -> LinkFields {
     let mut fields = LinkFields::new();
     for at in adapter.link_fields.iter().chain(&adapter.wrapper_fields) {
         let mut add = |name: String, value: &Json| {
@@ -196,7 +198,7 @@ fn link_fields(adapter: &Adapter, json: &Json) -> LinkFields {
                 fields.insert(name, value);
             }
         };
-        match json.at(at) {
+        match json.at(at).or_else(|| json.at(object.counterpart(at))) {
             Some(Json::Object(entries)) => {
                 for (name, value) in entries {
                     add(format!("{}.{name}", at.dotted()), value);

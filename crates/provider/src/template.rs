@@ -104,13 +104,16 @@ enum Edge {
 enum Form {
     UnixSeconds,
     Rfc3339,
+    Rfc3339Millis,
 }
 
-const TIMES: [(&str, Edge, Form); 4] = [
+const TIMES: [(&str, Edge, Form); 6] = [
     ("from", Edge::From, Form::UnixSeconds),
     ("to", Edge::To, Form::UnixSeconds),
     ("from_rfc3339", Edge::From, Form::Rfc3339),
     ("to_rfc3339", Edge::To, Form::Rfc3339),
+    ("from_rfc3339_ms", Edge::From, Form::Rfc3339Millis),
+    ("to_rfc3339_ms", Edge::To, Form::Rfc3339Millis),
 ];
 
 /// A parsed template, such as `/v1/charges/{provider_ref}`.
@@ -269,6 +272,10 @@ impl Template {
                     };
                     match form {
                         Form::UnixSeconds => target.push_str(&at.timestamp().to_string()),
+                        Form::Rfc3339Millis => {
+                            target
+                                .extend(encoded(&at.to_rfc3339_opts(SecondsFormat::Millis, true)));
+                        }
                         Form::Rfc3339 => {
                             target.extend(encoded(&at.to_rfc3339_opts(SecondsFormat::Secs, true)));
                         }

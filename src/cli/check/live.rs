@@ -11,6 +11,8 @@ use payments::time::{self, Instant};
 /// The most findings that one JSON object lists for a provider.
 pub const MOST_FINDINGS: usize = 200;
 
+pub(super) const NO_PROVIDER: &str = "No provider is configured, so no charges were compared";
+
 /// These metrics follow the others, each without `unstuck_` before its name.
 pub(super) const METRICS: [(&str, &str); 5] = [
     (
@@ -73,7 +75,8 @@ pub(in crate::cli) fn summary_json(summary: &Summary, now: Instant, most: usize)
         "calibration": summary.calibration,
         "from": summary.compared.map(|window| window.from),
         "to": summary.compared.map(|window| window.to),
-        "age_s": summary.compared.map(|window| time::age(window.to, now)),
+        "age_s": summary.asked_at().map(|at| time::age(at, now)),
+        "not_covered": summary.not_covered.iter().map(<&str>::from).collect::<Value>(),
         "open": summary.findings.len(),
         "acknowledged": summary.acknowledged,
         "findings": findings.map(finding_json).collect::<Value>(),
@@ -112,7 +115,7 @@ pub(super) fn samples(
         let open = summary.findings.len().try_into().ok();
         put("live_findings", &label, open.filter(|_| is_known));
         if let Some(window) = summary.compared {
-            let age = time::age(window.to, snapshot.db_now);
+            let age = time::age(summary.asked_at().unwrap_or(window.to), snapshot.db_now);
             let length = time::age(window.from, window.to);
             put("live_age_seconds", &label, Some(age.0.into()));
             put("live_window_seconds", &label, Some(length.0.into()));

@@ -483,6 +483,11 @@ fn fields() -> Vec<Key> {
         key("reason", Pointer, "The provider's code for a decline."),
         key("customer", Pointer, "The provider's id of the customer."),
         key("card", Pointer, "The fingerprint of the card."),
+        key(
+            "updated",
+            Pointer,
+            "The time of the last update. Set it only if the list by time selects by it.",
+        ),
         key("paid_at", Pointer, "The time at which the customer paid."),
         key(
             "hold_expires",
@@ -604,7 +609,8 @@ fn look_up() -> Vec<Key> {
             Text,
             "The path and query. It may use `{provider_ref}`, `{provider_key}`, `{payment}` \
              and `{order}`, and the times `{from}` and `{to}` or `{from_rfc3339}` and \
-             `{to_rfc3339}`. Every look-up needs it, except a signed status query.",
+             `{to_rfc3339}`. For milliseconds, add `_ms` to the last two. \
+             Every look-up needs it, except a signed status query.",
         ),
         key(
             "match",
@@ -650,6 +656,23 @@ fn look_up() -> Vec<Key> {
         )
         .default(false),
         key(
+            "unfiltered",
+            Boolean,
+            "The list by time has neither a filter nor an order, so all of it is read.",
+        )
+        .default(false),
+        key(
+            "lag",
+            Duration,
+            "How far the list by time is behind. Live reconciliation ends that long ago.",
+        )
+        .default("0s"),
+        key(
+            "longest_period",
+            Duration,
+            "The longest period that live reconciliation may ask for in one request.",
+        ),
+        key(
             "consistency",
             Shape::choice(&["strong", "search"]),
             "A `strong` look-up never misses a charge that exists. A `search` may lag, so \
@@ -667,7 +690,7 @@ fn look_up() -> Vec<Key> {
             Shape::choice(&["always", "if_used", "reconciliation_too", "lookups_only"]),
             "`if_used` sends it only if your database stores or links through its object. \
              `reconciliation_too` always sends it, and makes it the list for live \
-             reconciliation. `lookups_only` keeps a lagging list out of live reconciliation.",
+             reconciliation. `lookups_only` keeps a list out of live reconciliation.",
         )
         .default("always"),
         key(
@@ -681,7 +704,8 @@ fn look_up() -> Vec<Key> {
             "optional",
             Boolean,
             "Marks a `search` list by key or order whose filter the provider may not have. \
-             A response that rejects or ignores the filter is discarded.",
+             A response that rejects or ignores the filter is discarded. In `[[changes]]`, \
+             such a list is reported as not covered.",
         )
         .default(false),
         key(

@@ -86,7 +86,7 @@ impl Worker<'_> {
     }
 
     async fn read_groups(&mut self, round: &mut Round<'_>) {
-        let since = self.scope.back.before(self.now);
+        let since = self.scope.window(self.now).from;
         let groups = self.databases.ask(|store| async move {
             // Check the clocks first, because a wrong clock would only show as an empty list.
             matches_with_clock_check(&store, &[]).await?;
@@ -181,16 +181,18 @@ impl Worker<'_> {
 
     async fn list_changes(&mut self, window: Window, round: &mut Round<'_>) -> Result<(), Problem> {
         let mut changed = BTreeSet::new();
+        let mut refused = BTreeSet::new();
         for account in round.state().accounts(self.scope) {
             let changes = self.provider.changed_in(window, account.as_ref()).await;
             let changes = changes.map_err(failed)?;
             round.count_requests(changes.requests);
+            refused.extend(changes.refused);
             changed.extend(changes.charges.into_iter().map(|id| ChargeId {
                 id,
                 account: account.clone(),
             }));
         }
-        round.take_changes(window, changed.into_iter().collect());
+        round.take_changes(window, changed.into_iter().collect(), refused);
         Ok(())
     }
 
@@ -201,7 +203,16 @@ impl Worker<'_> {
             fields: found.fields,
         });
         round.count_requests(1);
-        round.take_charge(asked, found);
+        if let Some(ListedCharge { charge, .. }) = &found
+            && self.provider.lists_kind_of(&charge.provider_ref)
+        {
+            round.expect_in_list(&asked.id, charge);
+        }
+        if found.is_none() && self.provider.hides_unpaid(&asked.id) {
+            round.take_hidden(asked);
+        } else {
+            round.take_charge(asked, found);
+        }
         Ok(())
     }
 

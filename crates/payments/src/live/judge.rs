@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::capabilities::Capabilities;
 use super::finding::{Finding, FindingKind};
 use super::rows::{Matches, PaymentRow, RowMatch, RowState, Tie};
 use super::tracked::{ChargeId, Presence, Purchase, Source, Tracked};
@@ -146,6 +147,7 @@ pub(super) struct Judge<'j> {
     /// The number of stored ids that have not been fetched yet. Any of them may be an alias of a
     /// charge that seems to have no row.
     pub unread_ids: usize,
+    pub capabilities: Capabilities,
 }
 
 /// A charge within its purchase.
@@ -336,7 +338,7 @@ impl Judge<'_> {
         let is_only_candidate = recorded.tie == Tie::Stored
             || charge.holds_money()
             || charge.finding.is_some()
-            || (charge.source == Source::List
+            || ((charge.source == Source::List || self.capabilities.is_abridged())
                 && self
                     .listed_since
                     .is_some_and(|since| since <= recorded.row.created_at));

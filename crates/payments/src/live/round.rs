@@ -5,12 +5,13 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::coverage::{self, Coverage};
 use super::judge::{Owned, Owner, owners};
+use super::list_check::{ListCheck, ListedIds, ids_of};
 use super::open_payments::UnattributedAmount;
 use super::rows::{Matches, PaymentRow, RowGroup, RowState, Tie};
 use super::state::{
     FilterCheck, MOST_TRACKED, Pass, Phase, Problem, ReconciliationState, Resolved, Scope,
 };
-use super::tracked::{ChargeId, Purchase, Source, Tracked};
+use super::tracked::{ChargeId, Presence, Purchase, Source, Tracked};
 use crate::calibration::{Calibration, CalibrationReport};
 use crate::evidence::{Class, Observed};
 use crate::ids::{PaymentId, ProviderAccount, ProviderRef};
@@ -39,7 +40,7 @@ const OLD_CHANGES_EVERY: Seconds = Seconds(3_600);
 
 /// How long the response for a stored id is cached, and the maximum size of that cache.
 const RESOLVED_FOR: Seconds = Seconds(86_400);
-const MOST_RESOLVED: usize = 2_000;
+const MOST_RESOLVED: usize = 10_000;
 
 /// The most tracked charges, and the most ids of open payments, that are fetched in one round.
 const READ_AGAIN: usize = 10;
@@ -111,6 +112,9 @@ pub struct Round<'r> {
     /// Whether the whole window had been listed before this round, and is not listed again in it.
     is_pass_over: bool,
     listed: Coverage,
+    listed_ids: ListedIds,
+    /// The ids on paid rows that matched no listed charge.
+    unmatched: BTreeSet<ProviderRef>,
     /// The paid rows that a charge of this round has matched, with their times. A row is forgotten
     /// once its time has been compared.
     matched: BTreeMap<(usize, PaymentId), Instant>,
@@ -127,8 +131,9 @@ pub struct Round<'r> {
 impl<'r> Round<'r> {
     pub fn begin(state: &'r mut ReconciliationState, scope: &'r Scope, now: Instant) -> Self {
         // If the clock was set back, coverage can extend into the future. Discard that part.
-        state.covered.clip(coverage::until(now));
-        let last = state.covered.newest().map_or(now, |newest| newest.to);
+        let end = scope.window(now).to;
+        state.covered.clip(coverage::until(end));
+        let last = state.covered.newest().map_or(end, |newest| newest.to);
         let cheap = CHEAP_PASS.saturating_mul(state.accounts(scope).len());
         let pass = &mut state.pass;
         let window = Window {
@@ -168,6 +173,8 @@ impl<'r> Round<'r> {
             is_stalled: false,
             is_pass_over,
             listed: Coverage::default(),
+            listed_ids: ListedIds::default(),
+            unmatched: BTreeSet::new(),
             matched: BTreeMap::new(),
             paid_with_declined_id: Vec::new(),
             assumed: BTreeMap::new(),
@@ -194,10 +201,7 @@ impl<'r> Round<'r> {
     }
 
     fn window(&self) -> Window {
-        Window {
-            from: self.scope.back.before(self.now),
-            to: self.now,
-        }
+        self.scope.window(self.now)
     }
 
     /// Returns what to do next, or `None` when the round is complete. The newest charges come first.
@@ -254,10 +258,11 @@ impl<'r> Round<'r> {
         let Some(last) = self.state.changes_listed_to else {
             return Some(window);
         };
-        let is_due = !self.has_listed_window() || OLD_CHANGES_EVERY.after(last) <= self.now;
+        let has_seen_changes = self.has_listed_window() && !self.scope.capabilities.is_abridged();
+        let is_due = !has_seen_changes || OLD_CHANGES_EVERY.after(last) <= window.to;
         is_due.then(|| Window {
-            from: OVERLAP.before(last.min(self.now)).max(window.from),
-            to: self.now,
+            from: OVERLAP.before(last.min(window.to)).max(window.from),
+            to: window.to,
         })
     }
 
@@ -285,6 +290,13 @@ impl<'r> Round<'r> {
 
     /// Adds the stored ids that are known to name these charges, so that their rows are found.
     pub fn add_aliases(&self, page: &mut [ListedCharge]) {
+        if self.scope.capabilities.is_abridged() {
+            for ListedCharge { charge, .. } in page.iter_mut() {
+                let resolved = self.state.resolved.get(&charge.provider_ref);
+                let main = resolved.map(|one| &one.charge).filter(|id| !charge.is(id));
+                charge.aliases.extend(main.cloned());
+            }
+        }
         for (stored, resolved) in &self.state.resolved {
             for ListedCharge { charge, .. } in page.iter_mut() {
                 if charge.is(&resolved.charge) && !charge.is(stored) {
@@ -306,6 +318,7 @@ impl<'r> Round<'r> {
         self.needs_judging = true;
         let owners = owners(page.len(), databases);
         for (listed, owner) in page.into_iter().zip(owners) {
+            self.listed_ids.add(&listed.charge);
             let charge = Tracked::new(listed.charge, account.cloned(), self.now);
             let is_stored =
                 matches!(&owner, Owner::Purchase(owned) if owned.best.tie == Tie::Stored);
@@ -334,7 +347,13 @@ impl<'r> Round<'r> {
                     self.take_unpaid(&charge, &owner);
                 }
                 (Purpose::Compare, Owner::Purchase(owned)) => self.take_owned(charge, &owned),
-                (Purpose::Compare, Owner::Nobody) => self.track(charge),
+                (Purpose::Compare, Owner::Nobody) => {
+                    // A list by last update shows an old charge here, and not in its own period.
+                    if charge.made_at() < self.window().from {
+                        self.take_old(charge.clone(), &Owner::Nobody);
+                    }
+                    self.track(charge);
+                }
                 (Purpose::Compare, Owner::NotKnown | Owner::SomePaidRow) => {
                     if self.state.tracked.contains_key(charge.id()) {
                         self.track(charge);
@@ -379,10 +398,7 @@ impl<'r> Round<'r> {
     fn take_unpaid(&mut self, charge: &Tracked, owner: &Owner<'_>) {
         if let Some(kept) = self.state.tracked.get(charge.id()) {
             if kept.read_at < self.now && !kept.is_unpaid() {
-                self.state.unread.insert(ChargeId {
-                    id: kept.id().clone(),
-                    account: kept.account.clone(),
-                });
+                self.state.unread.insert(kept.charge_id());
             }
         } else if let Owner::Purchase(owned) = owner
             && owned.best.tie == Tie::Stored
@@ -415,7 +431,30 @@ impl<'r> Round<'r> {
         }
     }
 
+    fn is_abridged(&self, charge: &Tracked) -> bool {
+        self.scope.capabilities.is_abridged()
+            && charge.source == Source::List
+            && charge.presence == Presence::Found
+    }
+
     fn track(&mut self, mut charge: Tracked) {
+        if self.is_abridged(&charge) {
+            // An abridged item never replaces the whole charge, which shows refunds and disputes.
+            let mut kept = ids_of(&charge.charge).filter_map(|id| self.state.tracked.get(id));
+            if let Some(kept) =
+                kept.find(|kept| kept.presence == Presence::Found && kept.source == Source::Id)
+            {
+                if kept.charge.class.moved_money() != charge.charge.class.moved_money() {
+                    self.state.unread.insert(charge.charge_id());
+                }
+                return;
+            }
+            let is_final = charge.charge.class == Class::Reversed
+                && self.recent_class(charge.id()) == Some(Class::Reversed);
+            if !is_final {
+                self.state.unread.insert(charge.charge_id());
+            }
+        }
         let ids: Vec<ProviderRef> = charge.charge.aliases.clone();
         for id in ids.iter().chain([&charge.id().clone()]) {
             if let Some(earlier) = self.state.tracked.remove(id) {
@@ -453,6 +492,7 @@ impl<'r> Round<'r> {
                 && !self.is_tracked(&id)
             {
                 let account = row.account;
+                self.unmatched.insert(id.clone());
                 self.state.unread.insert(ChargeId { id, account });
             }
         }
@@ -484,20 +524,34 @@ impl<'r> Round<'r> {
     }
 
     /// Queues the charges that were refunded or disputed in `window` to be fetched.
-    pub fn take_changes(&mut self, window: Window, changed: Vec<ChargeId>) {
+    pub fn take_changes(
+        &mut self,
+        window: Window,
+        changed: Vec<ChargeId>,
+        refused: BTreeSet<String>,
+    ) {
         for one in changed {
             let kept = self.state.tracked.get(&one.id);
-            if kept.is_none_or(|kept| kept.read_at < self.now) {
+            if kept.is_none_or(|kept| kept.read_at < self.now || self.is_abridged(kept)) {
                 self.state.unread.insert(one);
             }
         }
-        self.state.changes_listed_to = Some(window.to);
+        // A list that has become readable is read for the whole window in the next round.
+        let is_continuous = self.state.refused_lists.is_subset(&refused);
+        self.state.changes_listed_to = is_continuous.then_some(window.to);
+        self.state.refused_lists = refused;
     }
 
     /// Queues a few ids of the newest unfinished rows to be fetched, because a list cannot show
     /// that the provider does not know an id. Also queues the tracked charges that were fetched
     /// longest ago.
     pub fn take_open_rows(&mut self, rows: Vec<PaymentRow>) {
+        // Only its id can tell about a row that is newer than the end of a list that lags.
+        let end = self.window().to;
+        let unlisted = rows
+            .iter()
+            .filter(|row| end < row.created_at && row.created_at < self.now)
+            .count();
         let open = rows
             .into_iter()
             .filter(|row| self.state.is_ours(self.scope, &row.method))
@@ -507,15 +561,38 @@ impl<'r> Round<'r> {
                 Some(ChargeId { id, account })
             })
             .filter(|one| self.recent_class(&one.id).is_none() && !self.is_tracked(&one.id));
-        let mut optional: Vec<ChargeId> = open.take(OPEN_IDS).collect();
+        let mut optional: Vec<ChargeId> = open.take(OPEN_IDS.max(unlisted)).collect();
         let kept = self.state.tracked.values();
         let mut stale: Vec<&Tracked> = kept.filter(|one| one.is_stale(self.now)).collect();
         stale.sort_by_key(|one| one.read_at);
-        optional.extend(stale.iter().take(READ_AGAIN).map(|one| ChargeId {
-            id: one.id().clone(),
-            account: one.account.clone(),
-        }));
+        optional.extend(stale.iter().take(READ_AGAIN).map(|one| one.charge_id()));
         self.optional = optional;
+    }
+
+    /// Notes that the list has to show a charge that was read by `id`, if a paid row stores that id.
+    pub fn expect_in_list(&mut self, id: &ProviderRef, charge: &Observed) {
+        if self.unmatched.remove(id) && charge.class == Class::Succeeded {
+            self.state.list_check.add(charge, &self.listed_ids);
+        }
+    }
+
+    /// Takes an empty response from a provider that shows nothing for an unpaid checkout. On an open
+    /// row that is no sign of another account, so the list decides whether the row is abandoned.
+    pub fn take_hidden(&mut self, asked: ChargeId) {
+        let kept = self.state.tracked.get(&asked.id);
+        let is_expected =
+            kept.is_some_and(|one| one.presence == Presence::Found || one.finding.is_some());
+        if is_expected || self.state.unread.contains(&asked) {
+            return self.take_charge(asked, None);
+        }
+        self.optional.retain(|one| *one != asked);
+        self.state.tracked.remove(&asked.id);
+        let resolved = Resolved {
+            charge: asked.id.clone(),
+            class: Class::Unrecognised,
+            at: self.now,
+        };
+        self.state.resolved.insert(asked.id, resolved);
     }
 
     /// Takes the provider's response for one id. `None` means that it does not know the id.
@@ -523,6 +600,13 @@ impl<'r> Round<'r> {
         self.state.unread.remove(&asked);
         self.optional.retain(|one| *one != asked);
         let Some(mut listed) = found else {
+            // A charge that the provider has shown does not end because its id cannot be read.
+            if self.scope.capabilities.is_abridged()
+                && let Some(kept) = self.state.tracked.get_mut(&asked.id)
+            {
+                kept.read_at = self.now;
+                return;
+            }
             return self.track(Tracked::unknown(asked, self.now));
         };
         if !listed.charge.is(&asked.id) {
@@ -533,6 +617,13 @@ impl<'r> Round<'r> {
             class: listed.charge.class,
             at: self.now,
         };
+        if self.scope.capabilities.is_abridged() {
+            // The list and the row may each use another of the charge's ids.
+            for id in ids_of(&listed.charge) {
+                self.state.resolved.insert(id.clone(), resolved.clone());
+            }
+            self.state.unread.retain(|one| !listed.charge.is(&one.id));
+        }
         self.state.resolved.insert(asked.id, resolved);
         self.add_aliases(std::slice::from_mut(&mut listed));
         let mut charge = Tracked::new(listed.charge, asked.account, self.now);
@@ -543,7 +634,10 @@ impl<'r> Round<'r> {
 
     /// Compares the tracked charges with their rows, which are passed as for [`ReconciliationState::judge`].
     pub fn judge(&mut self, databases: &[Option<Matches>], now: Instant) {
-        let listed = self.listed.newest().filter(|listed| listed.to == self.now);
+        let listed = self
+            .listed
+            .newest()
+            .filter(|listed| listed.to == self.window().to);
         let since = listed.map(|listed| listed.from);
         self.state.judge_listed(self.scope, databases, now, since);
         self.needs_judging = false;
@@ -562,7 +656,21 @@ impl<'r> Round<'r> {
             }),
             FilterCheck::NoneSeen | FilterCheck::AcceptsSome => None,
         };
-        state.phase = match problem.or(wrong_filter) {
+        if self.scope.capabilities.selects_by_update() && !self.listed_ids.is_empty() {
+            // An update moves a charge out of its period, so only an empty list is suspect.
+            state.list_check = ListCheck::default();
+        }
+        state
+            .list_check
+            .update(window, &self.listed, &self.listed_ids);
+        let wrong_list = state.list_check.missing().map(|id| Problem::Calibration {
+            why: format!(
+                "the provider knows the charge {id} but does not list it, so the list may cover \
+                 another location or account. Check `list_parameters` in [providers.{}]",
+                self.scope.provider
+            ),
+        });
+        state.phase = match problem.or(wrong_filter).or(wrong_list) {
             Some(problem) => Phase::Blocked(problem),
             None if is_complete => Phase::Current,
             None => Phase::CatchingUp,

@@ -10,14 +10,16 @@ use std::collections::{BTreeMap, BTreeSet};
 use chrono::TimeDelta;
 use serde::{Deserialize, Serialize};
 
+use super::capabilities::{Capabilities, Gap};
 use super::coverage::Coverage;
 use super::filter::ChargeFilter;
 use super::finding::{Finding, FindingKey};
 use super::judge::{Judge, Outcome};
+use super::list_check::ListCheck;
 use super::open_payments::{OpenPayments, UnattributedAmount};
 use super::rows::{Matches, RowGroup, is_offline};
 use super::summary::{Status, Summary};
-use super::tracked::{ChargeId, Presence, Tracked};
+use super::tracked::{ChargeId, Presence, Source, Tracked};
 use crate::calibration::{Calibration, CalibrationReport};
 use crate::evidence::{Class, Observed};
 use crate::ids::{ProviderAccount, ProviderName, ProviderRef};
@@ -51,6 +53,18 @@ pub struct Scope {
     pub filter: ChargeFilter,
     /// A hash of the provider's settings. When it changes, everything is compared again.
     pub settings: String,
+    pub capabilities: Capabilities,
+}
+
+impl Scope {
+    /// Returns the period to compare. It ends where the provider's list does.
+    pub fn window(&self, now: Instant) -> Window {
+        let to = self.capabilities.lag().before(now);
+        Window {
+            from: self.back.before(to),
+            to,
+        }
+    }
 }
 
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -157,6 +171,11 @@ pub struct ReconciliationState {
     /// Set when `old_unattributed` grew too large. Open payments from before this time never count
     /// as abandoned.
     pub(super) history_from: Option<Instant>,
+    #[serde(default, skip_serializing_if = "ListCheck::is_empty")]
+    pub(super) list_check: ListCheck,
+    /// The names of the lists of refunds or disputes that could not be read last time.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub(super) refused_lists: BTreeSet<String>,
 }
 
 impl ReconciliationState {
@@ -257,10 +276,7 @@ impl ReconciliationState {
 
     /// Returns the work that is left until the window and the history before it are compared.
     pub fn backlog(&self, scope: &Scope, now: Instant) -> Backlog {
-        let window = Window {
-            from: scope.back.before(now),
-            to: now,
-        };
+        let window = scope.window(now);
         let wanted = self.history(scope, now).into_iter().chain([window]);
         Backlog {
             unlisted: wanted.map(|part| self.covered.uncovered(part)).sum(),
@@ -270,6 +286,7 @@ impl ReconciliationState {
 
     /// The time from the oldest open payment to the start of the window.
     fn history(&self, scope: &Scope, now: Instant) -> Option<Window> {
+        let reach = scope.capabilities.list?.history;
         let accounts = self.accounts(scope);
         let oldest = self
             .groups
@@ -281,8 +298,8 @@ impl ReconciliationState {
         Some(Window {
             from: super::round::OVERLAP
                 .before(oldest)
-                .max(Instant::UNIX_EPOCH),
-            to: scope.back.before(now),
+                .max(reach.map_or(Instant::UNIX_EPOCH, |reach| reach.before(now))),
+            to: scope.window(now).from,
         })
     }
 
@@ -317,8 +334,9 @@ impl ReconciliationState {
             provider: &scope.provider,
             is_ours: &|method| method.is_empty() || self.is_ours(scope, method),
             now,
-            since: scope.back.before(now),
+            since: scope.window(now).from,
             listed_since,
+            capabilities: scope.capabilities,
             unread_ids: self.unread.len(),
         };
         let charges: Vec<&Tracked> = self.tracked.values().collect();
@@ -326,6 +344,12 @@ impl ReconciliationState {
         let mut indexes = 0..;
         self.tracked.retain(|_, one| {
             let outcome = indexes.next().and_then(|at| judgement.outcomes.remove(&at));
+            let awaits_reading = scope.capabilities.is_abridged()
+                && one.source == Source::List
+                && self.unread.contains(&one.charge_id());
+            if awaits_reading {
+                return true;
+            }
             match outcome {
                 Some(Outcome::Agrees) => return false,
                 Some(Outcome::Unchanged) | None => {}
@@ -360,7 +384,7 @@ impl ReconciliationState {
         now: Instant,
     ) {
         self.tracked.retain(|_, one| {
-            let is_old = one.made_at() < scope.back.before(now);
+            let is_old = one.made_at() < scope.window(now).from;
             !(is_old && one.may_pay.is_empty() && is_acknowledged(one, acknowledged))
         });
     }
@@ -416,11 +440,31 @@ impl ReconciliationState {
             requests: self.requests,
             findings,
             acknowledged: known.len(),
+            not_covered: self.gaps(scope),
         }
     }
 
+    fn gaps(&self, scope: &Scope) -> Vec<Gap> {
+        let capabilities = scope.capabilities;
+        let mut gaps = Vec::new();
+        let lag = capabilities.lag();
+        if let Some(newest) = self.covered.newest().filter(|_| lag > Seconds(0)) {
+            gaps.push(Gap::NewestCharges {
+                since: newest.to,
+                lag,
+            });
+        }
+        if !capabilities.lists_changes && !capabilities.selects_by_update() {
+            gaps.push(Gap::LateChanges);
+        }
+        let refused = self.refused_lists.iter().cloned();
+        gaps.extend(refused.map(|name| Gap::RefusedList { name }));
+        gaps
+    }
+
     fn expires_at(&self, scope: &Scope) -> Option<Instant> {
-        Some(OVERDUE.after(scope.every.after(self.covered.newest()?.to)))
+        let asked_at = scope.capabilities.lag().after(self.covered.newest()?.to);
+        Some(OVERDUE.after(scope.every.after(asked_at)))
     }
 
     /// The open payments of one database that need no alarm. `None` without a recent, calibrated comparison.
@@ -466,7 +510,7 @@ impl ReconciliationState {
             ..OpenPayments::default()
         };
         // An empty list is evidence only where the provider has been seen to find our payments.
-        if self.is_confirmed() {
+        if self.is_confirmed() && self.list_check.missing().is_none() {
             open.methods = methods().filter(|one| self.is_ours(scope, one)).collect();
         }
         for one in self.tracked.values() {

@@ -5,12 +5,16 @@ use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
+use super::capabilities::Gap;
 use super::finding::Finding;
 use crate::calibration::Calibration;
 use crate::ids::ProviderName;
 use crate::query::Window;
 use crate::rule::{Reach, Rule, RuleReport, RuleState, Severity};
 use crate::time::{Instant, Seconds, age, spoken};
+
+const HOW_TO_FINISH: &str = "The next run continues. To finish now, run check --audit without \
+    --wait, or shorten `compare_back` in [policy]";
 
 /// How complete a comparison is, and so whether a lack of findings can be trusted.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize, strum::IntoStaticStr)]
@@ -45,6 +49,8 @@ pub struct Summary {
     /// The findings that nobody has acknowledged, oldest first.
     pub findings: Vec<Finding>,
     pub acknowledged: usize,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub not_covered: Vec<Gap>,
 }
 
 impl Summary {
@@ -59,7 +65,18 @@ impl Summary {
             requests: 0,
             findings: Vec::new(),
             acknowledged: 0,
+            not_covered: Vec::new(),
         }
+    }
+
+    /// Returns when the provider was asked. That is after the end of the window if its list lags.
+    pub fn asked_at(&self) -> Option<Instant> {
+        for gap in &self.not_covered {
+            if let Gap::NewestCharges { since, lag } = gap {
+                return Some(lag.after(*since));
+            }
+        }
+        Some(self.compared?.to)
     }
 
     /// Names the window and the age of the comparison, as in `72 h compared 2 min ago`.
@@ -92,6 +109,10 @@ impl Summary {
         if let Some(calibration @ Calibration::NoPaidRows) = &self.calibration {
             sentence = format!("{sentence}; {}", calibration.describe());
         }
+        if !self.not_covered.is_empty() {
+            let gaps: Vec<String> = self.not_covered.iter().map(Gap::describe).collect();
+            sentence = format!("{sentence}. Not covered: {}", gaps.join("; "));
+        }
         Some(sentence)
     }
 
@@ -101,14 +122,22 @@ impl Summary {
         let why = match (&self.status, self.compared) {
             (Status::Partial { .. }, _) => return None,
             (Status::NotKnown { why }, _) => why.clone(),
+            (Status::NotStarted | Status::CatchingUp, _)
+                if unfinished == UnfinishedWindow::IsNotKnown =>
+            {
+                let progress = match self.extent(now) {
+                    Some(extent) if self.status == Status::CatchingUp => {
+                        format!("so far only the last {extent}")
+                    }
+                    Some(extent) => format!("the last {extent}, but some charges are still unread"),
+                    None => "no part of the window is finished yet".to_owned(),
+                };
+                format!("{progress}. {HOW_TO_FINISH}")
+            }
             (Status::NotStarted, _) | (_, None) => "the comparison is still running".to_owned(),
             _ if self.expires_at.is_some_and(|at| at < now) => {
                 format!("the last {}", self.extent(now)?)
             }
-            (Status::CatchingUp, _) if unfinished == UnfinishedWindow::IsNotKnown => format!(
-                "so far only the last {}. The next run continues, and check --audit runs to the end",
-                self.extent(now)?
-            ),
             (Status::CatchingUp | Status::Compared, _) => return None,
         };
         Some(format!("charges at {provider} are not compared: {why}"))
@@ -197,8 +226,11 @@ fn rule_state(
     unfinished: UnfinishedWindow,
     now: Instant,
 ) -> RuleState {
-    let windows = || summaries.iter().filter_map(|summary| summary.compared);
-    let checked_at = windows().map(|window| window.to).min().unwrap_or(now);
+    let checked_at = summaries
+        .iter()
+        .filter_map(Summary::asked_at)
+        .min()
+        .unwrap_or(now);
     let findings = summaries.iter().flat_map(|summary| &summary.findings);
     let breaches: Vec<_> = findings
         .filter(|finding| finding.kind.rule() == rule)

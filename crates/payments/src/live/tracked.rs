@@ -134,6 +134,13 @@ impl Tracked {
         &self.charge.provider_ref
     }
 
+    pub fn charge_id(&self) -> ChargeId {
+        ChargeId {
+            id: self.id().clone(),
+            account: self.account.clone(),
+        }
+    }
+
     pub fn made_at(&self) -> Instant {
         self.charge.created_at.unwrap_or(self.read_at)
     }

@@ -8,7 +8,7 @@ use payments::links::LinkFields;
 use payments::query::Window;
 use payments::time::{Instant, Seconds};
 
-use super::super::adapter::LookUp;
+use super::super::adapter::{Detail, LookUp, Support};
 use super::super::object::ObjectKind;
 use super::super::read::Charge;
 use super::{Asking, Completeness, ListCondition, Listed};
@@ -70,6 +70,8 @@ pub struct Pages {
 pub struct Changes {
     /// Their main ids.
     pub charges: BTreeSet<ProviderRef>,
+    /// The names of the optional lists that the provider refused or did not filter.
+    pub refused: BTreeSet<String>,
     pub requests: usize,
 }
 
@@ -82,11 +84,15 @@ impl Asking<'_> {
     ) -> Result<Pages, Completeness> {
         self.account.clone_from(&list.account);
         let cursor = list.cursor.take();
+        let (period, older) = split_period(look_up, list.window);
         let mut listed = self
-            .list_of_time(look_up, list.window, cursor, PAGES_AT_ONCE)
+            .list_of_time(look_up, period, cursor, PAGES_AT_ONCE)
             .await;
         let has_more = match listed.rest {
-            Completeness::Complete => false,
+            Completeness::Complete => {
+                list.window = older.unwrap_or(period);
+                older.is_some()
+            }
             Completeness::TooLong(_) => true,
             rest @ (Completeness::Unpaged
             | Completeness::FilterIgnored
@@ -109,7 +115,10 @@ impl Asking<'_> {
         let mut observed = Vec::with_capacity(charges.len());
         let mut fields = Vec::with_capacity(charges.len());
         for charge in charges {
-            let charge = self.with_disputes(charge, steps).await;
+            let charge = match look_up.detail {
+                Detail::Whole => self.with_disputes(charge, steps).await,
+                Detail::Abridged => charge,
+            };
             observed.push(charge.whole.map_err(super::no_response)?);
             fields.push(charge.link_fields);
         }
@@ -168,15 +177,28 @@ impl Asking<'_> {
     pub async fn changes(&self, window: Window) -> Result<Changes, Completeness> {
         let mut changes = Changes::default();
         for look_up in &self.adapter.changes {
-            let listed = self
-                .list_of_time(look_up, window, None, self.limits.pages)
-                .await;
-            if listed.rest != Completeness::Complete {
-                return Err(listed.rest);
+            let mut rest = Some(window);
+            while let Some(unread) = rest {
+                let (window, older) = split_period(look_up, unread);
+                rest = older;
+                let listed = self
+                    .list_of_time(look_up, window, None, self.limits.pages)
+                    .await;
+                let is_refused = matches!(
+                    listed.rest,
+                    Completeness::Unsupported(_)
+                        | Completeness::FilterIgnored
+                        | Completeness::TooLong(_)
+                );
+                if is_refused && look_up.support == Support::Optional {
+                    changes.refused.insert(look_up.name.clone());
+                } else if listed.rest != Completeness::Complete {
+                    return Err(listed.rest);
+                }
+                changes.requests = changes.requests.saturating_add(listed.steps.len());
+                let charges = listed.charges.iter().filter_map(Charge::refers_to);
+                changes.charges.extend(charges.cloned());
             }
-            changes.requests = changes.requests.saturating_add(listed.steps.len());
-            let charges = listed.charges.iter().filter_map(Charge::refers_to);
-            changes.charges.extend(charges.cloned());
         }
         Ok(changes)
     }
@@ -201,5 +223,22 @@ impl Asking<'_> {
             Err(why) => Completeness::NotAsked(why),
         };
         listed
+    }
+}
+
+/// Splits a period into the newest part that one request may name, and the rest.
+fn split_period(look_up: &LookUp, window: Window) -> (Window, Option<Window>) {
+    let cut = look_up
+        .longest_period
+        .map(|longest| longest.before(window.to));
+    match cut.filter(|cut| *cut > window.from) {
+        Some(cut) => (
+            Window {
+                from: cut,
+                ..window
+            },
+            Some(Window { to: cut, ..window }),
+        ),
+        None => (window, None),
     }
 }

@@ -10,7 +10,7 @@ use super::super::declared::{Placed, Section};
 use super::super::json::Pointer;
 use super::super::object::ObjectKind;
 use super::super::template::{Id, Template, Values};
-use super::{one_of, optional_text, pointer, required, state, switch, text, value};
+use super::{duration, one_of, optional_text, pointer, required, state, switch, text, value};
 
 /// Parses `not_found`, which is one table or several.
 pub fn no_such_objects(parent: &mut Section<'_>) -> Vec<NoSuchObject> {
@@ -45,12 +45,20 @@ fn no_such_object(mut section: Section<'_>) -> NoSuchObject {
     }
 }
 
+/// Whether a section finds charges, or lists their refunds and disputes.
+#[derive(Debug, Clone, Copy)]
+pub enum Purpose {
+    Charges,
+    Changes,
+}
+
 /// Parses one `[[lookup]]`. `absent` is the adapter's top-level `not_found`.
 pub fn read(
     mut section: Section<'_>,
     absent: &[NoSuchObject],
     objects: &[ObjectKind],
     scheme: Scheme,
+    purpose: Purpose,
 ) -> LookUp {
     const MATCHES: [(&str, Option<Id>); 5] = [
         ("ref", Some(Id::ProviderRef)),
@@ -72,6 +80,11 @@ pub fn read(
     ];
     let name = required(&mut section, "name", text);
     let sorting = switch(&mut section, "newest_first", true, Sorting::NewestFirst);
+    let sorting = if switch(&mut section, "unfiltered", true, true) {
+        Sorting::Unsorted
+    } else {
+        sorting
+    };
     let path = path(&mut section, scheme, sorting);
     section.require("match");
     let matched = section.parsed("match", |word| one_of(word, &MATCHES));
@@ -110,6 +123,8 @@ pub fn read(
         item: pointer(&mut section, "item").unwrap_or_default(),
         only: section.section("only").map(state::condition),
         sorting,
+        lag: duration(&mut section, "lag").unwrap_or_default(),
+        longest_period: duration(&mut section, "longest_period"),
         detail: switch(&mut section, "abridged", true, Detail::Abridged),
         matched: matched.map_or(Some(Id::ProviderRef), toml::Spanned::into_inner),
         consistency: required(&mut section, "consistency", |word| {
@@ -128,18 +143,27 @@ pub fn read(
     };
     let may_be_optional = look_up.shape != Shape::One
         && look_up.consistency == Consistency::Search
-        && matches!(look_up.matched, Some(Id::ProviderKey | Id::Order));
+        && match purpose {
+            Purpose::Charges => matches!(look_up.matched, Some(Id::ProviderKey | Id::Order)),
+            Purpose::Changes => true,
+        };
     if let Some(optional) = optional.filter(|_| !may_be_optional) {
         section.wrong(
             &optional.span(),
             "only a list by \"key\" or \"order\" with consistency = \"search\" can be optional",
         );
     }
-    if sorting == Sorting::NewestFirst && look_up.matched.is_some() {
+    if sorting != Sorting::Filtered && look_up.matched.is_some() {
         section.wrong(
             &section.place(),
-            "`newest_first` is for a list with match = \"any\"",
+            "`unfiltered` or `newest_first` is for a list with match = \"any\"",
         );
+    }
+    if look_up
+        .longest_period
+        .is_some_and(|period| period.0 < 3_600)
+    {
+        section.wrong(&section.place(), "`longest_period` must be at least 1 hour");
     }
     if matches!(scheme, Scheme::Signed(_)) {
         make_status_query(&mut look_up, &section);
@@ -166,7 +190,7 @@ fn path(section: &mut Section<'_>, scheme: Scheme, sorting: Sorting) -> Option<P
         "path",
         match sorting {
             Sorting::Filtered => Template::parse,
-            Sorting::NewestFirst => Template::parse_unfiltered,
+            Sorting::NewestFirst | Sorting::Unsorted => Template::parse_unfiltered,
         },
     )
 }

@@ -124,6 +124,7 @@ fn fields(mut section: Section<'_>) -> Fields {
         paid: pointer(&mut section, "paid"),
         refunded: pointer(&mut section, "refunded"),
         created: pointer(&mut section, "created"),
+        updated: pointer(&mut section, "updated"),
         live: pointer(&mut section, "live"),
         reason: pointer(&mut section, "reason"),
         aliases: section.parsed_texts("aliases", Pointer::parse),

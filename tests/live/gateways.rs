@@ -1,0 +1,201 @@
+//! Providers other than Stripe, whose lists lag, leave charges out or do not exist.
+
+use std::sync::Arc;
+
+use serde_json::{Value, json};
+
+use engine::clock;
+use engine::live::{Cadence, Persistence, Reconciler, Setup};
+use payments::live::{Gap, Status};
+use payments::policy::Policy;
+use payments::time::{Instant, Seconds, age};
+use provider::{HttpProvider, Limits};
+use store::postgres::PgStore;
+
+use super::{MAPPING, TABLES, findings, found, update};
+use crate::support::acting::described;
+use crate::support::http::{MockServer, Request, Response};
+use crate::support::store::{Ground, Tables};
+
+/// A payment's id, the provider's id that it stores, its state, and its age in hours.
+type Row = (u32, &'static str, &'static str, u64);
+
+struct Shop {
+    _ground: Ground,
+    server: MockServer,
+    store: Arc<PgStore>,
+    reconciler: Reconciler,
+}
+
+impl Shop {
+    async fn open(name: &str, rows: &[Row], respond: fn(&Request) -> Response) -> Self {
+        let mut ground = Ground::new(Tables::Plain).await;
+        ground.run(TABLES).await;
+        for (id, stored, state, hours) in rows {
+            let insert = format!(
+                "INSERT INTO pays (id, cart, intent, state, made, method)
+                 VALUES ({id}, 'ord-{id}', nullif('{stored}', ''), '{state}', now() - interval '{hours} h', '{name}')"
+            );
+            ground.run(&insert).await;
+        }
+        let server = MockServer::start(respond).await;
+        let adapter = provider::built_in(name).unwrap().at(server.url());
+        let limits = Limits {
+            per_second: 500,
+            ..Limits::default()
+        };
+        let provider = HttpProvider::open(adapter, &|_| Some("made-up".to_owned()), limits);
+        let mut options = ground.options();
+        options.mapping = Some(Arc::new(described(MAPPING)));
+        let store = Arc::new(PgStore::new(options));
+        let reconciler = Reconciler::new(Setup {
+            provider: Arc::new(provider.unwrap()),
+            other_providers: Vec::new(),
+            policy: Policy::default(),
+            databases: vec![("shop".to_owned(), Arc::clone(&store))],
+            persistence: Persistence::Memory,
+            cadence: Cadence::Once,
+        });
+        Self {
+            _ground: ground,
+            server,
+            store,
+            reconciler,
+        }
+    }
+
+    async fn count_abandoned(&self) -> u64 {
+        self.store
+            .poll()
+            .await
+            .unwrap()
+            .set_aside
+            .unwrap()
+            .abandoned
+    }
+}
+
+fn hours_ago(hours: u64) -> Instant {
+    Seconds(hours * 3_600).before(clock::now().0)
+}
+
+/// Has the orders `O1` to `O3` with the captures `C1` to `C3`. A part of the second was refunded.
+fn paypal(request: &Request) -> Response {
+    let at = hours_ago(9);
+    let money = |value| json!({"currency_code": "EUR", "value": value});
+    let n = request.path.chars().last().unwrap();
+    let status = if n == '2' {
+        "PARTIALLY_REFUNDED"
+    } else {
+        "COMPLETED"
+    };
+    let capture = json!({"id": format!("C{n}"), "status": status, "amount": money("5.00"), "create_time": at,
+        "supplementary_data": {"related_ids": {"order_id": format!("O{n}")}}});
+    let body = match request.path.trim_end_matches(['1', '2', '3']) {
+        "/v1/oauth2/token" => json!({"access_token": "token", "expires_in": 32_400}),
+        "/v1/customer/disputes" => json!({"items": []}),
+        "/v2/payments/captures/C" => capture,
+        "/v2/checkout/orders/O" => {
+            let refunds = (n == '2')
+                .then(|| json!([{"id": "R2", "status": "COMPLETED", "amount": money("1.00")}]));
+            json!({"id": format!("O{n}"), "status": "COMPLETED", "create_time": at,
+                "purchase_units": [{"amount": money("5.00"), "payments": {"captures": [capture], "refunds": refunds}}]})
+        }
+        "/v1/reporting/transactions" => {
+            let [from, to] = ["start_date", "end_date"]
+                .map(|name| request.query.get(name).unwrap().parse::<Instant>().unwrap());
+            if age(from, to) > Seconds(31 * 86_400) {
+                return (400, json!({"message": "The date range is too long."}));
+            }
+            let item = |id| {
+                json!({"transaction_info": {"transaction_id": id, "transaction_event_code": "T0006",
+                "transaction_status": "S", "transaction_amount": money("5.00"),
+                "transaction_initiation_date": hours_ago(if id == "C1" { 100 } else { 9 }), "transaction_updated_date": at}})
+            };
+            let ids = ["C1", "C2", "C3"]
+                .into_iter()
+                .filter(|_| (from..to).contains(&at));
+            json!({"transaction_details": ids.map(item).collect::<Value>(), "total_pages": 1})
+        }
+        _ => return (404, json!({"details": [{"issue": "INVALID_RESOURCE_ID"}]})),
+    };
+    (200, body)
+}
+
+#[tokio::test]
+async fn paypal_is_compared_up_to_the_end_of_its_list() {
+    let rows = [
+        (1, "O1", "paid", 9),
+        (2, "O2", "paid", 9),
+        (3, "O3", "failed", 9),
+        (4, "FORGOTTEN", "open", 9),
+        (5, "", "open", 2_000),
+        (6, "", "open", 1),
+    ];
+    let mut shop = Shop::open("paypal", &rows, paypal).await;
+    let now = clock::now().0;
+    let summary = shop.reconciler.update(now).await.remove(0);
+    let lag = Seconds(3 * 3_600);
+    let since = lag.before(now);
+    assert_eq!(summary.status, Status::Compared);
+    assert_eq!(summary.compared.unwrap().to, since);
+    assert_eq!(summary.not_covered, [Gap::NewestCharges { since, lag }]);
+    assert_eq!(findings(&summary), ["O2 refunded", "O3 not_recorded"]);
+    assert_eq!(
+        shop.count_abandoned().await,
+        2,
+        "the list has not reached the newest row"
+    );
+
+    // The list shows neither the order's id nor the refund, and must not replace what is known.
+    shop.server.take_requests();
+    assert_eq!(found(&mut shop.reconciler, 300).await, findings(&summary));
+    assert_eq!(shop.server.take_requests().len(), 2);
+}
+
+/// Lists only the payment `main`, and refuses the list of refunds. The payment `old` was charged back.
+fn square(request: &Request) -> Response {
+    let payment = |id: &str| {
+        json!({"id": id, "status": "COMPLETED", "amount_money": {"amount": 500, "currency": "EUR"},
+        "created_at": hours_ago(if id == "old" { 500 } else { 9 })})
+    };
+    let dispute = |id, hours| json!({"id": hours, "state": "LOST", "disputed_payment": {"payment_id": id}, "created_at": hours_ago(hours)});
+    match request.path.rsplit('/').next().unwrap() {
+        "payments" => (200, json!({"payments": [payment("main")]})),
+        "refunds" => (403, json!({"errors": []})),
+        "disputes" => (
+            200,
+            json!({"disputes": [dispute("archived", 900), dispute("old", 2)]}),
+        ),
+        id => (200, json!({"payment": payment(id)})),
+    }
+}
+
+#[tokio::test]
+async fn a_late_chargeback_is_found_and_a_refused_list_is_named() {
+    let rows = [(1, "main", "paid", 9), (2, "old", "paid", 500)];
+    let mut shop = Shop::open("square", &rows, square).await;
+    let summary = update(&mut shop.reconciler, 0).await.remove(0);
+    assert_eq!(summary.status, Status::Compared);
+    assert_eq!(findings(&summary), ["old charged_back"]);
+    let name = "refunds".to_owned();
+    assert_eq!(summary.not_covered, [Gap::RefusedList { name }]);
+}
+
+#[tokio::test]
+async fn a_list_that_lacks_a_known_charge_proves_nothing() {
+    let rows = [
+        (1, "main", "paid", 9),
+        (2, "elsewhere", "paid", 9),
+        (3, "", "open", 9),
+    ];
+    let mut shop = Shop::open("square", &rows, square).await;
+    for later in [0, 300] {
+        let status = update(&mut shop.reconciler, later).await.remove(0).status;
+        assert!(
+            matches!(&status, Status::NotKnown { why } if why.contains("elsewhere")),
+            "{status:?}"
+        );
+        assert_eq!(shop.count_abandoned().await, 0);
+    }
+}
