@@ -249,7 +249,7 @@ impl Seat {
         let provider = Arc::new(provider);
         let store = Arc::new(PgStore::new(store));
         let mut sources = Sources::default();
-        if provider.can_reconcile_live() {
+        if provider.lists_by_time() {
             let reconciler = Reconciler::new(live::Setup {
                 provider: Arc::clone(&provider),
                 other_providers: Vec::new(),

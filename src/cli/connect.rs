@@ -147,8 +147,8 @@ pub fn consoles(
             let index = sharing.iter().position(|name| name == settings.name());
             let databases: Option<Vec<_>> = sharing.iter().map(named_store).collect();
             let why = match databases.zip(index) {
-                _ if !provider.can_reconcile_live() => {
-                    format!("{} cannot list its charges by time", adapter.name)
+                Some((databases, _)) if !provider.lists_by_time() && !databases.iter().all(|(_, store)| store.maps_paid_payments()) => {
+                    format!("{} cannot list its charges by time, and `succeeded` of payments is not mapped", adapter.name)
                 }
                 Some((databases, index)) => {
                     let setup =

@@ -199,3 +199,82 @@ async fn a_list_that_lacks_a_known_charge_proves_nothing() {
         assert_eq!(shop.count_abandoned().await, 0);
     }
 }
+
+fn midtrans(request: &Request) -> Response {
+    let id = request
+        .path
+        .split('/')
+        .nth(2)
+        .unwrap()
+        .trim_start_matches('t');
+    let status = match id {
+        "1" | "2" => "settlement",
+        "3" => "expire",
+        "4" => "chargeback",
+        "9" => return (500, json!({})),
+        _ => return (200, json!({"status_code": "404"})),
+    };
+    let body = json!({"transaction_id": format!("t{id}"), "order_id": id, "transaction_status": status,
+        "gross_amount": "5.00", "currency": "EUR"});
+    (200, body)
+}
+
+#[tokio::test]
+async fn without_a_list_each_row_is_asked_about_and_final_answers_are_kept() {
+    let rows = [
+        (1, "t1", "paid", 9),
+        (2, "", "failed", 9),
+        (3, "", "open", 30),
+        (4, "t4", "paid", 500),
+        (5, "", "open", 9),
+        (6, "", "open", 900),
+    ];
+    let mut shop = Shop::open("midtrans", &rows, midtrans).await;
+    let summary = update(&mut shop.reconciler, 0).await.remove(0);
+    assert_eq!(summary.status, Status::Compared);
+    assert_eq!(findings(&summary), ["t2 not_recorded", "t4 charged_back"]);
+    assert_eq!(summary.not_covered, [Gap::NoList]);
+    assert_eq!(shop.count_abandoned().await, 3);
+
+    shop.server.take_requests();
+    assert_eq!(found(&mut shop.reconciler, 300).await, findings(&summary));
+    assert_eq!(shop.server.take_requests(), []);
+    assert_eq!(
+        found(&mut shop.reconciler, 86_400).await,
+        findings(&summary)
+    );
+    let requests = shop.server.take_requests();
+    let was_asked = |id| {
+        requests
+            .iter()
+            .any(|one| one.path == format!("/v2/{id}/status"))
+    };
+    assert_eq!([3, 5, 6].map(was_asked), [false, true, false]);
+}
+
+#[tokio::test]
+async fn an_empty_response_counts_only_after_a_paid_row_was_found_by_reference() {
+    let mut shop = Shop::open("midtrans", &[(5, "", "open", 9)], midtrans).await;
+    let summary = update(&mut shop.reconciler, 0).await.remove(0);
+    assert_eq!(
+        summary.not_covered,
+        [Gap::NoList, Gap::UnknownRows { count: 1 }]
+    );
+    assert_eq!(shop.count_abandoned().await, 0);
+}
+
+#[tokio::test]
+async fn a_row_whose_look_up_fails_is_not_known_and_hides_no_finding() {
+    let rows = [
+        (1, "t1", "paid", 9),
+        (2, "", "failed", 9),
+        (9, "", "failed", 1),
+    ];
+    let mut shop = Shop::open("midtrans", &rows, midtrans).await;
+    let summary = update(&mut shop.reconciler, 0).await.remove(0);
+    assert!(
+        matches!(summary.status, Status::NotKnown { .. }),
+        "{summary:?}"
+    );
+    assert_eq!(findings(&summary), ["t2 not_recorded"]);
+}

@@ -31,6 +31,7 @@ use storage::Storage;
 pub use storage::storage_key;
 use store::postgres::PgStore;
 
+mod by_row;
 mod databases;
 mod feed;
 mod steps;
@@ -267,7 +268,7 @@ impl Reconciler {
         let mut end = RoundEnd::NoMoreSteps;
         while problem.is_none() {
             if has_listed && elapsed() >= self.round_time {
-                let left = round.state().backlog(&scope, now);
+                let left = round.backlog();
                 if backlog.is_none_or(|before| left < before) {
                     end = RoundEnd::OutOfTime(left);
                     break;
@@ -276,7 +277,7 @@ impl Reconciler {
             let Some(step) = round.next_step() else {
                 break;
             };
-            let is_listing = matches!(step, Step::List(_));
+            let is_listing = matches!(step, Step::List(_) | Step::AskRows(_));
             if is_listing && has_listed {
                 stretch = stretch.saturating_mul(5).min(LONGEST_STRETCH);
                 // Save the progress, because a monitoring system may kill a long run.

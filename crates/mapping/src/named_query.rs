@@ -48,6 +48,8 @@ pub enum NamedQuery {
     PaidRows,
     /// The newest unfinished payments that store a provider's id.
     OpenRows,
+    /// The payments to ask a provider about that has no list by time.
+    RowsToAsk,
     /// The payment methods and provider accounts in use.
     RowGroups,
     /// Which findings an operator has acknowledged.

@@ -4,6 +4,7 @@
 //! one series of requests to the provider. It returns its next [`Step`], and the caller performs
 //! the IO and passes in the results. Nothing here does IO or reads a clock.
 
+mod asked_rows;
 mod capabilities;
 mod coverage;
 mod filter;
@@ -18,6 +19,7 @@ mod state;
 mod summary;
 mod tracked;
 
+pub use asked_rows::{RowResponse, RowSelection, RowToAsk, SelectedState};
 pub use capabilities::{Capabilities, Gap, ListItems, ListTerms, SelectedBy};
 pub use filter::ChargeFilter;
 pub use finding::{Finding, FindingKey, FindingKind};

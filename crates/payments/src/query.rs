@@ -32,7 +32,7 @@ pub struct Query {
 
 /// The time after its last change in which a payment may still have been sent, if the schema
 /// records neither leases nor calls.
-pub(crate) const DEFAULT_SEND_WINDOW: Seconds = Seconds(3_600);
+pub const DEFAULT_SEND_WINDOW: Seconds = Seconds(3_600);
 
 impl Query {
     pub fn about(detail: &RecordDetail, operator: Operator) -> Self {

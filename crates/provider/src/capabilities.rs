@@ -29,7 +29,13 @@ impl HttpProvider {
         Capabilities {
             list: adapter.by_time().map(terms),
             lists_changes: !adapter.changes.is_empty(),
+            settle: adapter.terms.settle,
         }
+    }
+
+    /// Whether a charge can be read by the provider's own id.
+    pub fn reads_by_id(&self) -> bool {
+        self.declared.asks_by_id()
     }
 
     /// Whether the list by time holds the kind of object that has this main id. It has no payouts, for example.

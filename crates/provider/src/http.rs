@@ -265,7 +265,7 @@ impl HttpProvider {
     }
 
     /// Whether the provider lists its charges by time.
-    pub fn can_reconcile_live(&self) -> bool {
+    pub fn lists_by_time(&self) -> bool {
         self.declared.by_time().is_some()
     }
 

@@ -11,13 +11,14 @@ use super::locked;
 use super::options::Server;
 use super::postgres::PgStore;
 use super::reading::Given;
-use mapping::Mapping;
 use mapping::named_query::NamedQuery;
+use mapping::{Mapping, Relation};
 use monitor::store_error::StoreError;
 use payments::evidence::{Class, Observed};
 use payments::ids::{OrderId, PaymentId, ProviderName, ProviderRef};
 use payments::live::{
     FindingKey, KeyFormat, Matches, OpenPayments, PaymentRow, ReconciliationState, RowGroup,
+    RowSelection,
 };
 use payments::query::Window;
 use payments::time::Instant;
@@ -99,6 +100,38 @@ impl PgStore {
     pub async fn open_rows(&self, since: Instant) -> Result<Vec<PaymentRow>, StoreError> {
         let given = [Given::At(since), Given::Int(self.options.page)];
         Ok(self.ask(NamedQuery::OpenRows, &given).await?.0)
+    }
+
+    pub async fn rows_to_ask(
+        &self,
+        selection: &RowSelection,
+    ) -> Result<Vec<PaymentRow>, StoreError> {
+        let given = [
+            Given::Text(selection.state.to_string()),
+            Given::At(selection.window.from),
+            Given::At(selection.window.to),
+            Given::Text(
+                selection
+                    .after
+                    .as_ref()
+                    .map(ToString::to_string)
+                    .unwrap_or_default(),
+            ),
+            Given::int(selection.most.unwrap_or(MOST_ROWS)),
+        ];
+        let (rows, _) = self.ask(NamedQuery::RowsToAsk, &given).await?;
+        complete(
+            rows,
+            "of the window are not paid. Shorten `compare_back` in [policy]",
+        )
+    }
+
+    /// Whether the mapping says which payments are paid. Nothing can be compared without that.
+    pub fn maps_paid_payments(&self) -> bool {
+        self.options.mapping.as_ref().is_none_or(|mapping| {
+            let payments = mapping.tables.get(&Relation::Payments);
+            payments.is_some_and(|table| table.has("succeeded"))
+        })
     }
 
     pub async fn row_groups(&self, since: Instant) -> Result<Vec<RowGroup>, StoreError> {

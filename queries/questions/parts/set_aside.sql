@@ -21,4 +21,5 @@
     WHEN (SELECT $3::jsonb -> 'methods') ? lower(coalesce(p.provider, '')) AND (SELECT $3::jsonb -> 'accounts') ? coalesce(p.provider_account, '')
       AND p.created_at BETWEEN (SELECT ($3::jsonb ->> 'from')::timestamptz) AND (SELECT ($3::jsonb ->> 'to')::timestamptz) THEN 'abandoned'
     WHEN (SELECT $3::jsonb -> 'unpaid_ids') ? p.provider_ref THEN 'abandoned'
+    WHEN (SELECT $3::jsonb -> 'unpaid_payments') ? p.id THEN 'abandoned'
   END

@@ -40,6 +40,7 @@ fn feature_of_query(query: &str) -> Option<&'static str> {
         "get_booked" => "live reconciliation of charges",
         "get_paid_rows" => "live reconciliation of paid payments",
         "get_open_rows" => "live reconciliation of open payments",
+        "get_rows_to_ask" => "live reconciliation without a list of charges",
         "get_row_groups" => "grouping payments by method and account",
         "get_live_state" => "the saved state of live reconciliation",
         "get_acknowledged" => "acknowledged findings",

@@ -59,6 +59,14 @@ impl Worker<'_> {
                 let rows = self.databases.ask(open).await;
                 round.take_open_rows(rows.into_iter().flatten().flatten().collect());
             }
+            Step::ReadUnpaidRows(selections) => self.read_unpaid_rows(selections, round).await,
+            Step::AskRows(rows) => Box::pin(self.ask_rows(rows, round)).await?,
+            Step::AskPaidRows(band, selection) => {
+                Box::pin(self.ask_paid_rows(band, selection, round)).await?;
+            }
+            Step::Read(asked) if !self.provider.lists_by_time() && !self.provider.reads_by_id() => {
+                Box::pin(self.read_through_rows(asked, round)).await?;
+            }
             Step::Read(asked) => self.read(asked, round).await?,
             Step::Judge => self.judge(round).await,
         }

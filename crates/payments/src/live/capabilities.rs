@@ -10,6 +10,8 @@ pub struct Capabilities {
     pub list: Option<ListTerms>,
     /// Whether refunds and disputes are listed by their own time.
     pub lists_changes: bool,
+    /// How long a charge may take to appear in a look-up.
+    pub settle: Seconds,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -59,6 +61,8 @@ impl Capabilities {
 pub enum Gap {
     NewestCharges { since: Instant, lag: Seconds },
     LateChanges,
+    NoList,
+    UnknownRows { count: usize },
     RefusedList { name: String },
 }
 
@@ -70,6 +74,8 @@ impl Gap {
                 stamp(*since),
                 spoken(*lag)
             ),
+Self::NoList => "charges that no payment names, and the newest changes of paid payments (there is no list by time)".to_owned(),
+Self::UnknownRows { count } => format!("unpaid payments that the provider cannot tell about ({count})"),
             Self::LateChanges => "refunds and disputes of older payments".to_owned(),
             Self::RefusedList { name } => {
                 format!("late {name} (their list cannot be read; check the key's permissions)")

@@ -297,7 +297,11 @@ impl Judge<'_> {
         }
         // A row without an id may have been paid by a second charge that has not been listed yet.
         let is_assumed = one.recorded.is_some_and(|hit| hit.tie != Tie::Stored);
-        charge.is_under_way()
+        // Some providers without a list call an abandoned checkout pending for ever.
+        let is_given_up = self.capabilities.list.is_none()
+            && one.recorded.is_none()
+            && charge.made_at() < self.since;
+        (charge.is_under_way() && !is_given_up)
             || matches!(charge.charge.class, Class::Refunding | Class::Disputed)
             || (charge.holds_money() && charge.is_young(self.now) && one.recorded.is_none())
             || (is_assumed && self.listed_since.is_none())

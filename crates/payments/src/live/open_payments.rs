@@ -36,6 +36,8 @@ pub struct OpenPayments {
     /// Provider ids that were fetched and took no money. Payments that store one are also
     /// abandoned.
     pub unpaid_ids: BTreeSet<String>,
+    /// Payments that were looked up one by one and took no money. They are also abandoned.
+    pub unpaid_payments: BTreeSet<PaymentId>,
     /// Payments that are never abandoned, because one of their charges took money or the provider
     /// does not know their id.
     pub except: BTreeSet<PaymentId>,
@@ -55,6 +57,7 @@ impl OpenPayments {
         self.methods.extend(other.methods);
         self.accounts.extend(other.accounts);
         self.unpaid_ids.extend(other.unpaid_ids);
+        self.unpaid_payments.extend(other.unpaid_payments);
         self.except.extend(other.except);
         self.unattributed.extend(other.unattributed);
         self.processing.extend(other.processing);

@@ -1,15 +1,18 @@
 //! One round of live reconciliation. It chooses each step and applies the step's results to the
 //! state.
 
+mod by_row;
+
 use std::collections::{BTreeMap, BTreeSet};
 
+use super::asked_rows::{RowSelection, RowToAsk};
 use super::coverage::{self, Coverage};
 use super::judge::{Owned, Owner, owners};
 use super::list_check::{ListCheck, ListedIds, ids_of};
 use super::open_payments::UnattributedAmount;
 use super::rows::{Matches, PaymentRow, RowGroup, RowState, Tie};
 use super::state::{
-    FilterCheck, MOST_TRACKED, Pass, Phase, Problem, ReconciliationState, Resolved, Scope,
+    Backlog, FilterCheck, MOST_TRACKED, Pass, Phase, Problem, ReconciliationState, Resolved, Scope,
 };
 use super::tracked::{ChargeId, Presence, Purchase, Source, Tracked};
 use crate::calibration::{Calibration, CalibrationReport};
@@ -85,6 +88,12 @@ pub enum Step {
     ReadOpenRows(Window),
     /// Pass the result to [`Round::take_charge`].
     Read(ChargeId),
+    /// Pass the rows of both selections to [`Round::take_unpaid_rows`].
+    ReadUnpaidRows([RowSelection; 2]),
+    /// Pass the result to [`Round::take_responses`].
+    AskRows(Vec<RowToAsk>),
+    /// Ask about the selected rows of this age band, and then call [`Round::advance_paid_rows`].
+    AskPaidRows(usize, RowSelection),
     /// Pass the rows of the tracked charges to [`Round::judge`].
     Judge,
 }
@@ -97,6 +106,8 @@ enum Stage {
     Newest,
     Changes,
     OpenRows,
+    /// The index of the next age band of paid rows, where there is no list.
+    Paid(usize),
     Older,
 }
 
@@ -126,6 +137,9 @@ pub struct Round<'r> {
     watched: BTreeSet<Purchase>,
     /// Ids that are read if time allows. The comparison is complete without them.
     optional: Vec<ChargeId>,
+    /// The rows that are still to be asked about, where there is no list.
+    due_rows: Vec<RowToAsk>,
+    row_failure: Option<Problem>,
 }
 
 impl<'r> Round<'r> {
@@ -180,11 +194,18 @@ impl<'r> Round<'r> {
             assumed: BTreeMap::new(),
             watched,
             optional: Vec::new(),
+            due_rows: Vec::new(),
+            row_failure: None,
         }
     }
 
     pub fn state(&self) -> &ReconciliationState {
         self.state
+    }
+
+    pub fn backlog(&self) -> Backlog {
+        self.state
+            .backlog(self.scope, self.now, self.due_rows.len())
     }
 
     pub fn count_requests(&mut self, requests: usize) {
@@ -211,6 +232,9 @@ impl<'r> Round<'r> {
         }
         if self.stage == Stage::Groups {
             return Some(Step::ReadGroups);
+        }
+        if self.scope.capabilities.list.is_none() {
+            return self.next_row_step();
         }
         let gap = self.state.pass.covered.newest_gap(self.window());
         let compare = gap.map(|window| Stretch {
@@ -638,7 +662,11 @@ impl<'r> Round<'r> {
             .listed
             .newest()
             .filter(|listed| listed.to == self.window().to);
-        let since = listed.map(|listed| listed.from);
+        let since = match self.scope.capabilities.list {
+            Some(_) => listed.map(|listed| listed.from),
+            // The look-up of a row returns its charges of any time.
+            None => Some(Instant::MIN_UTC),
+        };
         self.state.judge_listed(self.scope, databases, now, since);
         self.needs_judging = false;
     }
@@ -670,7 +698,7 @@ impl<'r> Round<'r> {
                 self.scope.provider
             ),
         });
-        state.phase = match problem.or(wrong_filter).or(wrong_list) {
+        state.phase = match problem.or(self.row_failure).or(wrong_filter).or(wrong_list) {
             Some(problem) => Phase::Blocked(problem),
             None if is_complete => Phase::Current,
             None => Phase::CatchingUp,

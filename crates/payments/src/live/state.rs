@@ -10,6 +10,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use chrono::TimeDelta;
 use serde::{Deserialize, Serialize};
 
+use super::asked_rows::AskedRows;
 use super::capabilities::{Capabilities, Gap};
 use super::coverage::Coverage;
 use super::filter::ChargeFilter;
@@ -57,6 +58,15 @@ pub struct Scope {
 }
 
 impl Scope {
+    /// Whether a payment method leaves open which of the configured providers has its charges, if any.
+    pub(super) fn names_no_provider(&self, method: &str) -> bool {
+        if method.is_empty() {
+            return !self.others.is_empty();
+        }
+        let mut names = self.others.iter().chain([&self.provider]);
+        !names.any(|name| method.contains(&name.as_str().to_lowercase()))
+    }
+
     /// Returns the period to compare. It ends where the provider's list does.
     pub fn window(&self, now: Instant) -> Window {
         let to = self.capabilities.lag().before(now);
@@ -176,6 +186,8 @@ pub struct ReconciliationState {
     /// The names of the lists of refunds or disputes that could not be read last time.
     #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
     pub(super) refused_lists: BTreeSet<String>,
+    #[serde(default, skip_serializing_if = "AskedRows::is_empty")]
+    pub(super) asked_rows: AskedRows,
 }
 
 impl ReconciliationState {
@@ -275,7 +287,13 @@ impl ReconciliationState {
     }
 
     /// Returns the work that is left until the window and the history before it are compared.
-    pub fn backlog(&self, scope: &Scope, now: Instant) -> Backlog {
+    pub(super) fn backlog(&self, scope: &Scope, now: Instant, due_rows: usize) -> Backlog {
+        if scope.capabilities.list.is_none() {
+            return Backlog {
+                unlisted: TimeDelta::zero(),
+                unread_ids: self.unread.len() + due_rows,
+            };
+        }
         let window = scope.window(now);
         let wanted = self.history(scope, now).into_iter().chain([window]);
         Backlog {
@@ -440,11 +458,11 @@ impl ReconciliationState {
             requests: self.requests,
             findings,
             acknowledged: known.len(),
-            not_covered: self.gaps(scope),
+            not_covered: self.gaps(scope, database),
         }
     }
 
-    fn gaps(&self, scope: &Scope) -> Vec<Gap> {
+    fn gaps(&self, scope: &Scope, database: usize) -> Vec<Gap> {
         let capabilities = scope.capabilities;
         let mut gaps = Vec::new();
         let lag = capabilities.lag();
@@ -454,7 +472,11 @@ impl ReconciliationState {
                 lag,
             });
         }
-        if !capabilities.lists_changes && !capabilities.selects_by_update() {
+        if capabilities.list.is_none() {
+            gaps.push(Gap::NoList);
+            let count = self.asked_rows.count_unknown(database);
+            gaps.extend((count > 0).then_some(Gap::UnknownRows { count }));
+        } else if !capabilities.lists_changes && !capabilities.selects_by_update() {
             gaps.push(Gap::LateChanges);
         }
         let refused = self.refused_lists.iter().cloned();
@@ -509,8 +531,12 @@ impl ReconciliationState {
             offline_methods: methods().filter(is_offline).collect(),
             ..OpenPayments::default()
         };
-        // An empty list is evidence only where the provider has been seen to find our payments.
-        if self.is_confirmed() && self.list_check.missing().is_none() {
+        if scope.capabilities.list.is_none() {
+            // No period was listed, so none may limit that of another provider.
+            (open.from, open.to) = (None, None);
+            open.unpaid_payments = self.asked_rows.unpaid_payments(database);
+        } else if self.is_confirmed() && self.list_check.missing().is_none() {
+            // An empty list is evidence only where the provider has been seen to find our payments.
             open.methods = methods().filter(|one| self.is_ours(scope, one)).collect();
         }
         for one in self.tracked.values() {

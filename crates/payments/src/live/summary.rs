@@ -125,7 +125,9 @@ impl Summary {
             (Status::NotStarted | Status::CatchingUp, _)
                 if unfinished == UnfinishedWindow::IsNotKnown =>
             {
+                let asks_rows = self.not_covered.contains(&Gap::NoList);
                 let progress = match self.extent(now) {
+                    _ if asks_rows => "some unpaid payments have not been looked up yet".to_owned(),
                     Some(extent) if self.status == Status::CatchingUp => {
                         format!("so far only the last {extent}")
                     }

@@ -13,7 +13,7 @@ use crate::time::{Instant, Seconds, age};
 pub const GRACE: Seconds = Seconds(30);
 
 /// The longest time before a tracked charge is fetched again.
-const LONGEST_PAUSE: Seconds = Seconds(6 * 3_600);
+pub(super) const LONGEST_PAUSE: Seconds = Seconds(6 * 3_600);
 
 /// An id by which the provider can be asked about one charge.
 #[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
@@ -122,7 +122,7 @@ impl Tracked {
         }
         self.charge.order = self.charge.order.take().or(old.order);
         self.charge.reference = self.charge.reference.take().or(old.reference);
-        if self.presence == Presence::UnknownId {
+        if self.presence == Presence::UnknownId || self.charge.created_at.is_none() {
             self.charge.created_at = old.created_at;
         }
         self.purchase = earlier.purchase;
