@@ -149,6 +149,7 @@ impl Verdict {
         let worst = alarm::check_line(&assessment, snapshot.db_now);
         let more = more.chain(responses::sentence(&snapshot, &worst));
         let more = more.chain(live::sentences(&snapshot));
+        let more = more.chain(live::unfinished(&snapshot, &worst));
         let more = more.chain(is_unasked.then(|| live::NO_PROVIDER.to_owned()));
         let more = more.chain(snapshot.remarks.clone());
         let line = more.fold(worst, |line, more| format!("{line} {more}."));

@@ -34,10 +34,12 @@ async fn an_audit_goes_on_until_the_oldest_charge_is_compared() {
 
     let partial = update_once(&shop, Cadence::Once).await;
     assert_eq!(partial.status, Status::CatchingUp);
+    assert!(partial.progress(clock::now().0).is_some());
     assert_eq!(findings(&partial), Vec::<String>::new());
 
     let whole = update_once(&shop, Cadence::UntilComplete).await;
     assert_eq!(whole.status, Status::Compared);
+    assert_eq!(whole.progress(clock::now().0), None);
     let found = findings(&whole);
     assert!(
         found.len() == 1 && found[0].starts_with("pi_9000 "),

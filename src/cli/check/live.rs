@@ -47,6 +47,18 @@ pub(super) fn sentences(snapshot: &Snapshot) -> impl Iterator<Item = String> {
     compared.chain(snapshot.set_aside.as_ref().and_then(SetAside::sentence))
 }
 
+/// Describes the comparisons that were cut short, unless the worst alarm does. That alarm may be
+/// about payments which a complete comparison would show as abandoned.
+pub(super) fn unfinished(snapshot: &Snapshot, worst: &str) -> Vec<String> {
+    let all = snapshot
+        .live
+        .iter()
+        .filter_map(|one| one.progress(snapshot.db_now));
+    all.filter(|progress| !worst.contains(progress))
+        .map(|progress| format!("The {progress}"))
+        .collect()
+}
+
 pub(super) fn set_aside_json(open: &SetAside) -> Value {
     json!({
         "abandoned": open.abandoned,

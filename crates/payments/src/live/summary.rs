@@ -116,6 +116,13 @@ impl Summary {
         Some(sentence)
     }
 
+    /// Says how far a comparison got that was cut short, and how to finish it.
+    pub fn progress(&self, now: Instant) -> Option<String> {
+        let is_unfinished = matches!(self.status, Status::NotStarted | Status::CatchingUp);
+        self.warning(UnfinishedWindow::IsNotKnown, now)
+            .filter(|_| is_unfinished)
+    }
+
     /// Returns the reason why a rule without findings is still NOT KNOWN, if there is one.
     fn warning(&self, unfinished: UnfinishedWindow, now: Instant) -> Option<String> {
         let provider = &self.provider;
