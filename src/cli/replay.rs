@@ -46,7 +46,7 @@ pub async fn run(
     Ok(ExitCode::Ok)
 }
 
-/// Plays a film, and returns the number of its first damaged line.
+/// Plays a recording, and returns the number of its first damaged line.
 async fn play(recording: ConsoleRecording, look: &Look) -> Result<Option<usize>, Failure> {
     let broken_at = recording.broken_at;
     let played = replay::play(recording, look).await;

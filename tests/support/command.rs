@@ -1,4 +1,4 @@
-//! The real binary as a command: in a folder of its own, and what it said.
+//! Runs the real binary in its own directory, and captures its output.
 
 use std::path::Path;
 use std::process::{Command, Output};

@@ -1,4 +1,5 @@
-//! A model with a world behind it that answers its effects: keys in, pictures out.
+//! Drives a model whose effects get simulated responses. It takes keys and returns screen
+//! snapshots.
 
 use std::collections::BTreeMap;
 use std::sync::OnceLock;

@@ -1,4 +1,4 @@
-//! What a film of a console would show, beside what the console showed.
+//! Compares what a recording of a console would show with what the console showed.
 
 use console::recording::MaskedConsole;
 use console::{Model, Msg};

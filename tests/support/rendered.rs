@@ -1,4 +1,4 @@
-//! A picture of the model as text, with its styles as runs of theme roles.
+//! A snapshot of the model as text, with its styles as runs of theme roles.
 
 #![expect(
     clippy::disallowed_types,

@@ -1,6 +1,6 @@
 //! Fixed worlds to drive the model in: one incident, its calm twin, and a database that goes away.
 //!
-//! Nothing here has a clock: every picture is the same on every run.
+//! Nothing here has a clock: every snapshot is the same on every run.
 
 use console::world::SecondOperator;
 use std::collections::BTreeMap;

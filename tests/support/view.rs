@@ -1,4 +1,4 @@
-//! One picture of the terminal: text, styles, cursor and modes, taken at one moment.
+//! One snapshot of the terminal: text, styles, cursor and modes, taken at one moment.
 
 use alacritty_terminal::event::EventListener;
 use alacritty_terminal::grid::Dimensions;

@@ -204,7 +204,8 @@ impl World {
             .unresolved(self.setup.context.policy.stuck_after)
     }
 
-    /// Returns what the provider last said about a record, in the background or after a look-up in this console.
+    /// Returns what the provider last reported about a record, in the background or after a look-up
+    /// in this console.
     pub fn surveyed(&self, record: &Record) -> Option<Surveyed> {
         let background = self
             .snapshot()

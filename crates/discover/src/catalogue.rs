@@ -39,7 +39,7 @@ pub struct Column {
     pub comment: Option<String>,
     /// CHECK constraints on this column alone.
     pub checks: Vec<String>,
-    /// What stands in it, the most frequent first; empty: not looked at, or no rows.
+    /// The sampled values, most frequent first. Empty if the column was not sampled or has no rows.
     #[serde(skip)]
     pub seen: Vec<ObservedValue>,
     /// How far the newest time is ahead of the clock, read as UTC.

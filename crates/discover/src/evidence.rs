@@ -14,10 +14,10 @@ pub struct Role {
     pub kinds: &'static [(Kind, i32)],
     /// What the words of the name weigh.
     pub words: &'static [(i32, &'static [Sense])],
-    /// What a word weighs that says nothing for the role.
+    /// The score of a word that is unrelated to the role.
     pub other: i32,
     pub facts: &'static [(Fact, i32)],
-    /// From this weight on it is sure, when nothing else comes near.
+    /// The score from which a guess is certain, unless another guess comes close.
     pub sure: i32,
     /// The weight at which the user is asked to confirm. With `None` the user is never asked.
     pub ask: Option<i32>,
@@ -62,14 +62,14 @@ pub enum Certainty {
 /// When the heaviest guess is taken, and when it is sure.
 #[derive(Debug, Clone, Copy)]
 pub struct Bar {
-    /// From this weight on it is sure, when the next one is that much lighter.
+    /// The score from which a guess is certain, and the lead that it needs over the next one.
     pub sure: i32,
     pub lead: i32,
     /// The weight at which the user is asked to confirm. With `None` the user is never asked.
     pub ask: Option<i32>,
 }
 
-/// The heaviest guess, when it is good enough. Of two alike the first.
+/// Returns the guess with the highest score, if that is high enough. The first one wins a tie.
 pub fn heaviest<T: Copy>(
     guesses: impl Iterator<Item = (i32, T)>,
     bar: Bar,
@@ -105,7 +105,7 @@ pub fn choose<'t>(
     )
 }
 
-/// How much speaks for a column; `None`: its type cannot hold it.
+/// Scores a column for a role. Returns `None` if the column's type does not suit the role.
 pub fn weigh(role: &Role, table: &Table, column: &Column) -> Option<i32> {
     let kind = role
         .kinds
@@ -114,7 +114,7 @@ pub fn weigh(role: &Role, table: &Table, column: &Column) -> Option<i32> {
         .1;
     let own = senses(&table.name);
     let name = words_weigh(role, &own, &senses(&column.name));
-    // A comment speaks where the name says less.
+    // The column's comment counts where it is stronger evidence than its name.
     let comment = column
         .comment
         .as_deref()

@@ -58,10 +58,10 @@ use mapping::Source;
 use monitor::store_error::StoreError;
 use store::postgres::PgStore;
 
-/// For the catalogue; one of 10,000 tables takes a few seconds.
+/// The timeout for reading the catalogue. One with 10,000 tables takes a few seconds.
 const CATALOGUE: Duration = Duration::from_secs(30);
 
-/// For the rows of one table. What is not seen in that time is not known.
+/// The timeout for sampling one table. Anything not read in that time stays unknown.
 const ROWS: Duration = Duration::from_secs(8);
 
 const WHAT: &str = "looking for payments";
@@ -138,7 +138,7 @@ impl Discovery {
         }
     }
 
-    /// Keeps the words that rows have and nobody gave a state in the proposal, so that the console says so.
+    /// Records unmapped status values in the proposal, so that the console warns about them.
     pub fn keep_unnamed(&mut self) {
         for relation in self
             .proposal
@@ -240,7 +240,7 @@ impl<'s> Inspector<'s> {
     }
 }
 
-/// What could not be seen stays not known: the catalogue alone is worth a proposal.
+/// Treats a failed sample as missing data, because the catalogue alone is enough for a proposal.
 fn not_seen<T>(looked: Result<T, StoreError>) -> Option<T> {
     looked
         .inspect_err(|error| tracing::info!(%error, "the rows could not be sampled"))

@@ -132,7 +132,7 @@ fn has_attempts_of(table: &Table, parent: &Table) -> bool {
     is_charged && has_role("status") && has_role("created_at")
 }
 
-/// What speaks for a table: its name, or what its comment begins with, and the columns it has.
+/// Scores a table by its name or the start of its comment, and by its columns.
 fn weigh_table(table: &Table) -> i32 {
     let name = weigh(NAMES, &senses(&table.name));
     let comment = table

@@ -24,7 +24,7 @@ pub const MOST_SAMPLED_TABLES: usize = 150;
 /// How many foreign keys are followed from those tables: to the order, and on to its event or customer.
 const HOPS: usize = 2;
 
-/// What a name in a table says for reading it closely. Nothing is decided by it.
+/// The scores of names, used only to choose which tables are read in detail.
 const PROMISES: &[(S, i32)] = &[
     (S::Payment, 6),
     (S::Idempotency, 8),

@@ -64,7 +64,7 @@ fn one_payment_an_order(tables: &[Table], payments: &Relation) -> Option<Relatio
         })
 }
 
-/// What speaks for a table of keys; `None`: it has no key.
+/// Scores a table as the table of idempotency keys. Returns `None` if it has no key.
 fn weigh_table(table: &Table) -> Option<i32> {
     let (key, _) = choose(&roles::KEY, table, &[])?;
     let of = |text: &str| weigh(NAMES, &senses(text));

@@ -23,10 +23,11 @@ const ORDERS: &str = "SELECT count(*) AS paid, coalesce(sum(CASE WHEN o.many > 1
     FROM (SELECT s.paid_order, count(*) AS many FROM (SELECT {order} AS paid_order FROM {from} WHERE {paid} LIMIT 20000) AS s \
     WHERE s.paid_order IS NOT NULL GROUP BY s.paid_order) AS o";
 
-/// Up to so many rows a table is read whole, once; of a larger one the newest rows.
+/// A table with up to this many rows is read in full, once. Of a larger one, only the newest rows
+/// are read.
 const WHOLE: f64 = 3_000_000.0;
 
-/// More words than this are no states.
+/// A column with more distinct values than this is not treated as a status.
 const MOST_WORDS: usize = 40;
 
 #[derive(Debug)]
@@ -168,7 +169,7 @@ pub(super) fn part(table: &Table) -> String {
     }
 }
 
-/// A word whose rows are all young, in a table with old ones, is one that rows leave again.
+/// Marks a status as transient if only recent rows have it, in a table that also has old rows.
 fn seen(words: &[Word]) -> Vec<ObservedValue> {
     let first = words.iter().filter_map(|word| word.oldest).min();
     let last = words.iter().filter_map(|word| word.newest).max();

@@ -20,7 +20,7 @@ enum Meaning {
     Is(MappedState),
     /// Money is held: paid when nothing later exists, else on its way.
     Held,
-    /// Given back, or never taken when the best state is a hold.
+    /// Refunded, or never captured if the most advanced state is a hold.
     Reversed,
 }
 

@@ -59,11 +59,11 @@ pub struct Refused {
     pub why: String,
 }
 
-/// Longer texts would need more stack to take apart than a thread has. So would deeper ones.
+/// Limits on length and nesting depth, beyond which parsing would overflow a thread's stack.
 pub const MOST_WORDS: usize = 2_000;
 const DEEPEST: usize = 12;
 
-/// Words of change that no read needs, not even as a name.
+/// Keywords that change data. A read never needs them, even as names.
 const VERBS: &str =
     "CALL COPY DELETE DO EXECUTE INSERT INTO MERGE OPERATOR PREPARE SHARE TRUNCATE UPDATE";
 
@@ -149,7 +149,8 @@ fn small_enough(tokens: &[TokenWithSpan]) -> Result<(), Refused> {
     Ok(())
 }
 
-/// The words as one text, when PostgreSQL cuts it in the same way whatever its settings are.
+/// Joins the tokens into one text, provided that PostgreSQL tokenises it the same way under any
+/// settings.
 fn joined(form: Form, tokens: &[TokenWithSpan]) -> Result<String, Refused> {
     let (mut text, mut unquoted) = (String::new(), String::new());
     for token in tokens {
@@ -185,7 +186,7 @@ fn joined(form: Form, tokens: &[TokenWithSpan]) -> Result<String, Refused> {
     Ok(text)
 }
 
-/// Why a word may mean more than it shows, or does not belong here; `before` is what stands before it.
+/// Returns why a token is ambiguous or not allowed here. `before` is the text that precedes it.
 fn warning(form: Form, token: &Token, before: &str) -> Option<String> {
     if let (Form::Query, Token::Placeholder(name)) = (form, token) {
         let is_parameter = matches!(name.as_bytes(), [b'$', b'1'..=b'9']);

@@ -147,7 +147,7 @@ pub enum Kind {
     Time,
     /// Words of the status column, or a condition.
     State,
-    /// Words of the status column that rows have and nobody gave a state.
+    /// Status values that occur in rows but are not mapped to a state.
     Words,
     /// One of these words, which is no column.
     Setting(&'static [&'static str]),
@@ -266,7 +266,8 @@ impl Mapping {
         ))
     }
 
-    /// Rows with a status that nobody named may be stuck, and no signal counts them.
+    /// Warns about unmapped status values. Rows that have one may be stuck, and no signal counts
+    /// them.
     pub fn warnings(&self) -> impl Iterator<Item = DataWarning> {
         self.tables.values().filter_map(|table| {
             let Placed { source, line } = table

@@ -60,20 +60,20 @@ pub enum NamedQuery {
     Case,
     /// The order statuses that follow payment and are not mapped as paid.
     LaterStatuses,
-    /// Who else, for one cause of a double charge. There is none for [`Cause::Unknown`].
+    /// The other customers whom one cause of double charges affects. There is none for [`Cause::Unknown`].
     #[strum(disabled)]
     Others(Cause),
     Changes,
     /// The newest rows of the action log.
     Log,
-    /// The action log whole, as its hash chain is over it.
+    /// Complete rows of the action log, as its hash chain covers them.
     Chain,
     Outcome,
     /// What earlier runs of a plan have done.
     Applied,
     /// The actions of a time or a ticket, for an incident report.
     Actions,
-    /// Where we are, as the database knows it.
+    /// The environment that is recorded in the database.
     Environment,
     /// Rights beyond what the console needs.
     Rights,

@@ -23,7 +23,7 @@ use triage::case::OrderPaid;
 pub const UPGRADE: &str =
     "Schema unstuck is from an older release. To upgrade it, run unstuck install --apply";
 
-/// What is said of everything that only schema `unstuck` can answer.
+/// The message for every query that needs schema `unstuck` when it is not installed.
 pub const NOT_INSTALLED: &str =
     "Schema unstuck is not installed in this database. See: unstuck install --print";
 

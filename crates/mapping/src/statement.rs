@@ -12,7 +12,8 @@ pub struct Checked {
 }
 
 impl Checked {
-    /// One that was written around `own`, in which the parameters stand. A text of others may hold a `$1` that is none.
+    /// Creates a statement that was generated around `own`. Parameters are counted in `own` only,
+    /// because user-supplied text may contain a `$1` that is not a parameter.
     pub(super) fn written(file: &str, sql: String, own: &str) -> Self {
         let parameters = (1..=9)
             .rev()
@@ -49,7 +50,7 @@ impl Checked {
         }
     }
 
-    /// The same, only planned: nothing is read.
+    /// Returns a statement that only plans this one, and reads no rows.
     #[must_use]
     pub fn explained(&self) -> Self {
         Self {

@@ -43,7 +43,7 @@ impl PasswordCommand {
         })
     }
 
-    /// Runs it. The error is a sentence with what the command complained about, never with what it printed.
+    /// Runs the command. An error message includes its stderr, but never its stdout.
     pub(super) async fn run(&self) -> Result<SecretString, String> {
         let mut command = Command::new(&self.program);
         command
@@ -80,7 +80,7 @@ impl PasswordCommand {
     }
 }
 
-/// One line of what stands on stderr, without what stands on stdout: `set -x` repeats it.
+/// Returns one line of stderr with the text of stdout removed, because `set -x` echoes it.
 fn complaint(text: &str, printed: &str) -> String {
     let text = if printed.is_empty() {
         text.to_owned()

@@ -24,7 +24,7 @@ pub(super) enum SslMode {
     VerifyFull,
 }
 
-/// How the SSL connection begins: after a question, or at once (PostgreSQL 17).
+/// Whether the SSL handshake follows an SSL request, or starts at once (PostgreSQL 17).
 #[derive(Debug, Clone, Copy, PartialEq, Eq, strum::EnumString, strum::VariantNames)]
 #[strum(serialize_all = "kebab-case")]
 pub(super) enum Negotiation {
@@ -116,7 +116,7 @@ impl Encryption {
         let check = match mode {
             SslMode::VerifyFull => Check::AuthorityAndName,
             SslMode::VerifyCa => Check::Authority,
-            // As libpq does it: with the file of an authority at hand it is asked.
+            // As in libpq, the certificate is verified if a CA file is available.
             SslMode::Require if has_file => Check::Authority,
             SslMode::Require | SslMode::Prefer | SslMode::Allow | SslMode::Disable => {
                 Check::Nothing

@@ -21,7 +21,7 @@ pub(super) enum Failure {
     Settings(String),
     /// What the server, or the driver, said about the login.
     Login(sqlx::Error),
-    /// A good session on a server that is not wanted.
+    /// The login succeeded, but the server does not match `target_session_attrs`.
     NotWanted(TargetSessionAttrs),
 }
 
@@ -84,7 +84,7 @@ impl Failure {
             || self.reported().is_some_and(|(code, _)| code == "28000")
     }
 
-    /// Whether the next server would say the same.
+    /// Whether the next server would fail in the same way.
     pub(super) fn is_final(&self) -> bool {
         matches!(self, Self::Settings(_))
             || self.reported().is_some_and(|(code, _)| {
@@ -147,7 +147,7 @@ fn unreachable(why: &io::Error, place: &str) -> String {
     }
 }
 
-/// Our own check speaks for itself; the rest is what SSL said.
+/// Describes a failed TLS handshake, with the message of our certificate check if there is one.
 fn handshake(why: &io::Error) -> String {
     use tokio_rustls::rustls::Error;
     match why
@@ -188,7 +188,8 @@ fn login(error: &sqlx::Error, target: &Target) -> StoreError {
     }
 }
 
-/// What to do about a refusal. Poolers say the same things with codes of their own, so the words count too.
+/// Returns advice for a refused login. Poolers use their own error codes, so the message text is
+/// checked too.
 fn way_out(code: &str, words: &str, target: &Target) -> String {
     let Target {
         user,

@@ -31,10 +31,10 @@ use place::Place;
 /// Reads one variable of the environment.
 pub type Variable<'v> = &'v dyn Fn(&str) -> Option<String>;
 
-/// What stands between us and the server.
+/// The kind of connection pooling between this program and the server.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Default)]
 pub enum Pooling {
-    /// Nothing, unless a pooler is noticed: statements are prepared once and kept.
+    /// A direct connection, unless a pooler is detected. Statements are prepared once and kept.
     #[default]
     Session,
     /// A pooler that may hand out a server connection per transaction: nothing is kept between them.
@@ -66,7 +66,7 @@ enum TargetSessionAttrs {
 }
 
 impl TargetSessionAttrs {
-    /// What a server is that was passed over.
+    /// Describes a server that was skipped because it does not match.
     fn missed(self) -> &'static str {
         match self {
             Self::ReadWrite => "read-only",

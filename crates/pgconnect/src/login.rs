@@ -18,8 +18,9 @@ use crate::Pooling;
 use monitor::store_error::StoreError;
 use payments::fault::step;
 
-/// Sent once on every new connection, as one message, so that a pooler cannot part it. Only a server that was given
-/// our start-up message itself says `client`: a pooler sets the name afterwards, or not at all.
+/// Sent once on every new connection, as one message, so that a pooler cannot split it. Only a
+/// server that received our start-up message directly reports `client`: a pooler sets the
+/// application name afterwards, or not at all.
 const GREETING: &str = "SELECT pg_catalog.pg_is_in_recovery() AS standby, \
     pg_catalog.current_setting('transaction_read_only') = 'on' AS read_only, \
     EXISTS (SELECT 1 FROM pg_catalog.pg_settings WHERE name = 'application_name' AND source = 'client') AS direct, \
@@ -40,7 +41,7 @@ pub struct Session {
 }
 
 impl Session {
-    /// Says goodbye. Whether the server hears it does not matter.
+    /// Closes the connection, and ignores any error.
     pub async fn close(self) {
         let closing = async {
             self.connection.close().await.ok();
@@ -109,7 +110,7 @@ impl Address {
                         failures.push(Failure::NotWanted(wanted).for_people(&target));
                         session.close().await;
                     }
-                    // Whoever is refused by one server is not tried on the next: psql does the same.
+                    // As in psql, the next server is not tried after one has refused the login.
                     Err(failure) if failure.is_final() => return Err(failure.for_people(&target)),
                     Err(failure) => failures.push(failure.for_people(&target)),
                 }

@@ -108,7 +108,7 @@ impl Parameters {
         Ok(found)
     }
 
-    /// The later of two values counts; an empty one takes the earlier back.
+    /// The later of two values wins, and an empty value clears the earlier one.
     fn add(&mut self, pairs: Pairs, source: Source) -> Result<(), AddressError> {
         for (key, value) in pairs {
             if IGNORED.split(' ').any(|known| known == key) {
@@ -166,7 +166,7 @@ impl Parameters {
     }
 }
 
-/// A key is repeated only where no piece of a password can be taken for one.
+/// The error quotes the key only where it cannot be part of a password.
 fn unknown(key: &str, source: Source) -> AddressError {
     match (source, key) {
         (Source::Address, "schema") => AddressError::new(

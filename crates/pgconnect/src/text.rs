@@ -105,7 +105,7 @@ fn decoded(text: &str) -> Result<String, AddressError> {
         .map_err(|_| wrong())
 }
 
-/// `host = db.example password='it''s'`: spaces around `=` are allowed, `\` takes the next character as it is.
+/// `host = db.example password='it\'s'`: spaces around `=` are allowed, `\` takes the next character as it is.
 fn key_value(text: &str) -> Result<Pairs, AddressError> {
     let mut pairs = Vec::new();
     let mut rest = text.trim_start();

@@ -22,7 +22,7 @@ use super::failure::Failure;
 /// Length and code of the message that asks a server for SSL.
 const SSL_REQUEST: [u8; 8] = [0, 0, 0, 8, 4, 210, 22, 47];
 
-/// sqlx enters at once, or never.
+/// The time allowed for sqlx to connect to the tunnel. It connects immediately or not at all.
 const ENTERS_WITHIN: Duration = Duration::from_secs(10);
 
 /// Tells the sockets of one process apart.
@@ -52,7 +52,7 @@ pub(super) async fn open(
             .write_all(&SSL_REQUEST)
             .await
             .map_err(Failure::Unreachable)?;
-        // One byte and no more: what came with it would not be encrypted.
+        // Read exactly one byte, because any data that arrived with it would be unencrypted.
         if server.read_u8().await.map_err(Failure::Unreachable)? != b'S' {
             return Err(Failure::NotEncrypted);
         }

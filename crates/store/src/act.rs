@@ -67,7 +67,7 @@ impl PgStore {
         })
     }
 
-    /// Keeps what a look-up said, with the outcome of its intent.
+    /// Stores the result of a look-up, together with the outcome of its intent.
     pub async fn keep(&self, armed: Armed, intent: LogId, evidence: &Evidence) -> Outcome {
         let mut line = match ready(self).await {
             Ok(line) => line,
@@ -86,7 +86,7 @@ impl PgStore {
         let answer = call(self, &mut line, "do_evidence", json!(order)).await;
         let (outcome, state) = outcome_of_call(self, &order, answer);
         match state {
-            // The connection is of no more use, and what it carried must not be cancelled.
+            // The connection is unusable, and the call that was sent on it must not be cancelled.
             IntentState::InDoubt => return outcome,
             IntentState::Open => close(self, &mut line, &order).await,
             IntentState::Ended => {}
@@ -95,8 +95,8 @@ impl PgStore {
         outcome
     }
 
-    /// Returns what came of an intent whose outcome is Unknown. Closes it as "not done" if it can no longer come to
-    /// pass.
+    /// Returns the result of an intent whose outcome is Unknown. Closes it as "not done" if the
+    /// change can no longer happen.
     pub async fn read_back(&self, intent: LogId) -> Result<Option<LogEntry>, StoreError> {
         if let Some(entry) = outcome_of(self, intent).await? {
             return Ok(Some(entry));
@@ -187,7 +187,7 @@ fn function_of(consent: &ApprovalAction) -> &'static str {
     }
 }
 
-/// A fresh connection, when anything may be changed here at all.
+/// Opens a new connection, provided that changes are allowed in this database.
 pub(super) async fn ready(store: &PgStore) -> Result<Session, StoreError> {
     let bound = store.bound().await?;
     if let Some(why) = &bound.facts.read_only {

@@ -19,37 +19,40 @@ use monitor::store_error::StoreError;
 /// times as long there.
 const LONGER_ON_CITUS: f64 = 20.0;
 
-/// How long the past is read in one go, and how long one statement of it may take at most.
+/// The length of one batch of checks on older rows, and the timeout of one statement in it.
 const SITTING: Duration = Duration::from_millis(50);
 const SLICES_WITHIN: Duration = Duration::from_secs(5);
 
-/// After each sitting the past rests this many times as long: one per cent of one processor.
+/// After each batch, checks of older rows pause this many times as long, which limits them to one
+/// per cent of one processor.
 const BUDGET: u32 = 100;
 
-/// So much is read without a rest after connecting, in longer sittings: whoever opens a console wants to know what
-/// broke just now.
+/// After connecting, older rows are checked for this long in longer batches without a pause,
+/// because a user who opens a console wants to see recent violations.
 const AT_ONCE: Duration = Duration::from_secs(1);
 const FIRST_SITTINGS: Duration = Duration::from_millis(250);
 
 const SHORT_REST: Duration = Duration::from_millis(50);
 
-/// A console has a session for its polls and one for this; a distant one counts half.
-/// Whoever opens many can slow the others down, not stop them.
+/// Counts the connected consoles. Each has one session for polls and one for background work,
+/// except that a distant console has only one and counts as half. Opening many sessions can slow
+/// other consoles down, but cannot stop them.
 const CONSOLES: &str = "SELECT (pg_catalog.count(*) + 1) / 2 AS consoles FROM pg_catalog.pg_stat_activity \
     WHERE application_name = 'unstuck' AND datname = pg_catalog.current_database()";
 const MOST_CONSOLES: u32 = 20;
 
-/// What one piece of work beside the polls came to.
+/// The result of one step of background work.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Background {
-    /// A piece was done. The next one may follow after this rest, so that the server has time for others.
+    /// One step was done. The next may follow after this pause, which leaves the server time for
+    /// other clients.
     Worked { rest: Duration },
     /// Nothing is due: come back after the next poll.
     Idle,
 }
 
 impl PgStore {
-    /// Does the next piece of work that is due. Meant to be called again and again by one task.
+    /// Runs the next background step that is due. One task should call this in a loop.
     ///
     /// # Errors
     /// The database went away, or a piece could not be read; what that means for the screen is already
@@ -136,7 +139,7 @@ impl PgStore {
         }
     }
 
-    /// Reads a little of the past for the rules whose turn it is, in one transaction.
+    /// Checks a few slices of older rows for the rules that are next in turn, in one transaction.
     async fn some_slices(
         &self,
         kept: &mut Option<Reading>,

@@ -27,20 +27,20 @@ use monitor::store_error::StoreError;
 use payments::answer::Answer;
 use payments::environment::Environment;
 
-/// How well a look around went.
+/// How complete an inspection of the database was.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) enum Standing {
     /// Every query can run, or is turned off.
     Whole,
-    /// A column or a right is missing: somebody may put it right.
+    /// A column or a privilege is missing, which somebody may fix later.
     Unfit,
-    /// A lock or a time limit came first.
+    /// A lock or a timeout interrupted the inspection.
     CutShort,
     /// The queries have not been checked against the tables yet, so changes are refused.
     Glanced,
 }
 
-/// What can be asked of one database, and why the rest cannot.
+/// The queries that can run on one database, and the reasons why the others cannot.
 pub(super) struct Bound {
     pub(super) profile: Profile,
     pub(super) facts: ServerFacts,
@@ -88,7 +88,7 @@ impl Asking<'_> {
         }
     }
 
-    /// A failure is an answer.
+    /// Runs the query of one panel. A failure is returned as that panel's result.
     pub(super) async fn panel<T: Field>(
         &mut self,
         query: NamedQuery,

@@ -1,7 +1,7 @@
 //! Turns database errors into messages for the user.
 //!
 //! The server's own message is shown only if it names objects. Other messages may contain customer
-//! data, and go to the log file. Connection failures are handled in `address/failure.rs`.
+//! data, and go to the log file. Connection failures are handled in the `pgconnect` crate.
 
 use sqlx::error::DatabaseError;
 use sqlx::postgres::{PgDatabaseError, PgSeverity};

@@ -18,8 +18,9 @@ use payments::environment::Environment;
 
 const NAME: &str = "SELECT unstuck.set_environment($1, $2)";
 
-/// What the names of the roles end in: nothing, or the database's name where another database of the server has roles of
-/// these names. An operator of one database would else be an operator of both.
+/// Returns the suffix of the role names: empty, or the database's name if another database on the
+/// server already uses these roles. Otherwise an operator of one database would be an operator of
+/// both.
 const ROLES: &str = "SELECT coalesce( \
     (SELECT substring(r.rolname::text FROM '^unstuck_definer(.*)$') FROM pg_catalog.pg_proc f \
       JOIN pg_catalog.pg_namespace n ON n.oid = f.pronamespace AND n.nspname = 'unstuck' \
@@ -140,7 +141,7 @@ pub async fn script(
     Ok(script_of(&schema?))
 }
 
-/// What the names of this database's roles end in; mostly nothing.
+/// Returns the suffix of this database's role names, which is usually empty.
 ///
 /// # Errors
 /// No connection.
@@ -188,7 +189,7 @@ pub async fn apply(
     Ok(())
 }
 
-/// What the script itself says when it will not go on: its own sentence, with the way out.
+/// Returns the error that the script itself raised, whose message says how to proceed.
 fn refused(error: &sqlx::Error) -> Option<StoreError> {
     let raised = sqlstate(error).as_deref() == Some("P0001");
     let why = error

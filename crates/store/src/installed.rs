@@ -19,14 +19,15 @@ const LISTED: &str = include_str!("installed.txt");
 /// Tables that an earlier version made and this one no longer writes. An upgrade keeps them with their rows.
 const BEFORE: &str = include_str!("installed_before.txt");
 
-/// The same of the database that is asked.
+/// Lists the objects and their hashes in the connected database.
 pub const FOUND: &str = include_str!("installed.sql");
 
-/// Every name is written whole, whatever the role's own path is.
+/// Makes the server qualify names with their schema, whatever the role's search path is.
 const PLAIN: &str = "SELECT pg_catalog.set_config('search_path', 'pg_catalog', true)";
 
 impl PgStore {
-    /// What is not as this version installs it, one sentence each; none is good.
+    /// Returns one sentence for each difference from what this version installs, or an empty list
+    /// if there is none.
     ///
     /// # Errors
     /// No connection, no schema `unstuck`, one of another version, or no right to read its tables.

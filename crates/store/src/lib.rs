@@ -69,7 +69,8 @@ fn clock() -> Instant {
     Instant::now()
 }
 
-/// Short looks into what tasks share; a panic of another task does not make the data unusable.
+/// Locks state that tasks share, for a short access. A mutex that was poisoned by another task's
+/// panic is still used.
 fn locked<T>(shared: &std::sync::Mutex<T>) -> std::sync::MutexGuard<'_, T> {
     shared
         .lock()

@@ -41,20 +41,20 @@ pub struct StoreOptions {
     /// What is known of a pooler before it is noticed.
     pub pooling: Pooling,
     pub lifetime: Lifetime,
-    /// The team's numbers; rules and signals are given them.
+    /// The team's policy values, which are passed to rules and signals.
     pub policy: Policy,
-    /// Where the configuration says we are; where the database disagrees nothing can be changed.
+    /// The configured environment. Changes are refused if the database records a different one.
     pub environment: Option<Environment>,
     /// The mapping that the configuration gives. Without one, the database must have the tables of a built-in mapping.
     pub mapping: Option<Arc<Mapping>>,
     /// The team's own rules, and those that it switched off.
     pub rules: RuleSettings,
-    /// For one connection to be made.
+    /// The timeout for opening one connection.
     pub connect_within: Duration,
     pub poll_within: Duration,
-    /// For one re-read of a record, or a search.
+    /// The timeout for re-reading one record, or for a search.
     pub read_within: Duration,
-    /// For one full audit of one rule.
+    /// The timeout for one full audit of one rule.
     pub audit_within: Duration,
     /// How long the console waits for a guarded call before it says Unknown. It never cancels one.
     pub act_within: Duration,
@@ -66,8 +66,8 @@ pub struct StoreOptions {
     pub rates_back: payments::time::Seconds,
     /// The time after which a finished audit is repeated when nothing was found.
     pub audit_every: Duration,
-    /// How soon after a look around the next one is taken when it was cut short, or when a statement no longer
-    /// fits the tables; six times as long while what does not fit stays so.
+    /// The delay before the database is inspected again, after an inspection was cut short or a
+    /// statement stopped matching the tables. It is six times as long while the mismatch persists.
     pub look_again: Duration,
 }
 
@@ -76,7 +76,7 @@ impl StoreOptions {
         Self::with(Server::Options(Box::new(server)))
     }
 
-    /// For whatever `psql` takes.
+    /// Creates options for any address that `psql` accepts.
     pub fn at(address: Address) -> Self {
         Self::with(Server::Address(Arc::new(address)))
     }

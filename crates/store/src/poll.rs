@@ -36,7 +36,7 @@ use rules::RuleCache;
 
 pub use data_warning::MOST_REPLICA_LAG;
 
-/// How often the slower panels are asked.
+/// The interval between reads of the less frequently updated panels.
 const SLOW: Duration = Duration::from_secs(5);
 
 /// The lists and the slower panels are read this much later if nobody presses keys, and if the
@@ -74,7 +74,7 @@ pub(super) struct PollState {
     breaks: Option<settlement::CachedBreaks>,
 }
 
-/// What polls and the work beside them share.
+/// The state that polls and background work share.
 #[derive(Default)]
 pub(super) struct SharedState {
     pub(super) rates: RatesCache,
@@ -95,7 +95,7 @@ impl SharedState {
         })
     }
 
-    /// Forgets what hangs on one particular server: watermarks, and what was read.
+    /// Clears the state that is specific to one server: watermarks and cached results.
     pub(super) fn begin_again(&mut self) {
         self.rates = RatesCache::default();
         self.rules.begin_again();
@@ -142,7 +142,7 @@ impl Start {
     }
 }
 
-/// Asks everything that is due, in the running transaction.
+/// Runs every query that is due, in the current transaction.
 pub(super) async fn poll(
     options: &StoreOptions,
     state: &mut PollState,

@@ -1,7 +1,7 @@
 //! The PostgreSQL store: its connections and the state that they share.
 //!
-//! Polls, interactive reads (`desk`) and background work each have their own connection, and every
-//! guarded call opens a new one. None waits for another while the server has free connections.
+//! Polls, interactive reads and background work each have their own connection, and every guarded
+//! call opens a new one. None waits for another while the server has free connections.
 
 use std::collections::VecDeque;
 use std::sync::Arc;
@@ -41,11 +41,11 @@ pub struct PgStore {
     interactive_connection: Mutex<Option<Reading>>,
 }
 
-/// What the last look around told.
+/// The cached result of the last inspection.
 struct Known {
     looked: Instant,
     bound: Arc<Bound>,
-    /// Whether polls went by it already: a lost connection then asks for a new look.
+    /// Whether a poll has used this inspection. If so, a lost connection requires a new one.
     used: bool,
 }
 
@@ -103,12 +103,12 @@ impl PgStore {
         std::mem::replace(&mut locked(&self.shared_state).attention, attention)
     }
 
-    /// Looks around anew; what was known is replaced when it succeeds.
+    /// Inspects the database again, and replaces the cached result on success.
     pub(super) async fn inspect(&self) -> Result<Arc<Bound>, StoreError> {
         let (mut line, time) = (None, self.options.connect_within.saturating_mul(3));
         let look = async |reading: &mut Reading| {
             let bound = connect::inspect(&self.options, reading).await;
-            // What does not fit is named by this very look.
+            // This inspection itself reports any statement that does not match the tables.
             reading.fit = Fit::Fine;
             bound
         };
@@ -145,14 +145,14 @@ impl PgStore {
         bound
     }
 
-    /// What is known of the database, and since when.
+    /// Returns the cached inspection and its time.
     pub(super) fn known(&self) -> Option<(Instant, Arc<Bound>)> {
         locked(&self.bound)
             .as_ref()
             .map(|known| (known.looked, Arc::clone(&known.bound)))
     }
 
-    /// What is known, or else is learned now.
+    /// Returns the cached inspection, or inspects the database if there is none.
     pub(super) async fn bound(&self) -> Result<Arc<Bound>, StoreError> {
         let inspected = || {
             let (_, bound) = self.known()?;
@@ -168,8 +168,9 @@ impl PgStore {
         }
     }
 
-    /// For a new connection of the polls. After a loss everything may be different: tables, rights, the
-    /// server itself; so only a look that no poll has gone by yet is good enough.
+    /// Returns the inspection for a new polling connection. Tables, privileges and even the server
+    /// may have changed after a lost connection, so a cached inspection is reused only if no poll
+    /// has used it.
     async fn bound_anew(&self, line: &mut Reading) -> Result<Arc<Bound>, StoreError> {
         if let Some(known) = locked(&self.bound).as_ref().filter(|known| !known.used) {
             return Ok(Arc::clone(&known.bound));
@@ -279,7 +280,8 @@ impl PgStore {
         polled
     }
 
-    /// Reads on the connection that is kept, or on a new one. Where the server has none to give, that of the polls is lent.
+    /// Reads on the kept connection, or on a new one. If the server has no free connection, the
+    /// polling connection is borrowed.
     pub(super) async fn read<T>(
         &self,
         kept: &mut Option<Reading>,
@@ -324,7 +326,7 @@ impl PgStore {
         Some(read)
     }
 
-    /// Reads for a person.
+    /// Runs a read that the user requested.
     pub async fn read_interactive<T>(
         &self,
         time: Duration,

@@ -36,10 +36,11 @@ use script::Prepared;
 
 const BEGIN: &str = "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY";
 
-/// Always the first statement. The settings last as long as the transaction. A server that can (14 on Linux) stops a
-/// statement whose console has gone. A record's version is a hash over its
-/// row as text, so how text is written is set here as it is in `unstuck.service_version`. Citus has no plan without values for a
-/// question to several shards; what it copies from them to one server is kept small.
+/// Always the first statement. The settings last as long as the transaction. A server that can (14
+/// on Linux) stops a statement whose console has gone. A record's version is a hash over its row as
+/// text, so how text is written is set here as it is in `unstuck.service_version`. Citus has no
+/// plan without values for a query to several shards; what it copies from them to one server is
+/// kept small.
 const FIRST: &str = "SELECT pg_catalog.pg_backend_pid() AS pid, pg_catalog.now() AS now, \
     pg_catalog.set_config('statement_timeout', $1, true), \
     pg_catalog.set_config('idle_in_transaction_session_timeout', '10s', true), \
@@ -57,7 +58,8 @@ const FIRST: &str = "SELECT pg_catalog.pg_backend_pid() AS pid, pg_catalog.now()
 
 const TIME_LEFT: &str = "SELECT pg_catalog.set_config('statement_timeout', $1, true)";
 
-/// Who keeps readers from a table, or waits to. Tables that the statement `$1` names come first.
+/// Finds the sessions that hold or wait for a lock that blocks readers. Tables that the statement
+/// `$1` names come first.
 const LOCKER: &str = include_str!("locker.sql");
 
 const CANCEL: &str = "SELECT pg_catalog.pg_cancel_backend($1)";
@@ -66,7 +68,7 @@ const CANCEL: &str = "SELECT pg_catalog.pg_cancel_backend($1)";
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(super) enum Fit {
     Fine,
-    /// The server refused one for what it names.
+    /// The server rejected a statement because of an object that it names.
     InDoubt,
 }
 
@@ -97,7 +99,7 @@ pub(super) async fn open(options: &StoreOptions) -> Result<Session, StoreError> 
 /// ours is for a server that does not answer at all.
 const GRACE: Duration = Duration::from_millis(500);
 
-/// How much longer than the time that is left the server may take, before it is told anew.
+/// How far the statement timeout may exceed the remaining time before it is set again.
 const SLACK: Duration = Duration::from_millis(300);
 
 /// The time after its last use for which a connection is assumed to be alive.
@@ -253,7 +255,7 @@ impl Reading {
         self.lost.insert(StoreError::TimedOut { what }).clone()
     }
 
-    /// Stops what the server still does for us, from a second connection.
+    /// Cancels our running statement from a second connection.
     async fn stop(&self, options: &StoreOptions) {
         let Some(pid) = self.pid else { return };
         let cancelling = async {
@@ -472,14 +474,16 @@ impl Reading {
             .await
             {
                 Ok(statement) => break statement,
-                // Behind a pooler somebody else has a statement of that name; the driver's next name is another.
+                // Behind a pooler another client may have a statement of that name. The driver uses
+                // a new name on the next attempt.
                 Err(error) if sqlstate(&error).as_deref() == Some("42P05") => {
                     drop(self.undo(&error, checked).await);
                 }
                 Err(error) => return Err(self.undo(&error, checked).await),
             }
         };
-        // Others get the server connection after us: the name that preparing gave is taken back.
+        // Other clients get this server connection after us, so the prepared statement is
+        // deallocated.
         if !self.keeps_statements() {
             let forgetting = step(
                 "forget",
@@ -575,7 +579,7 @@ impl Reading {
         with_grant(error, &self.session.role, name)
     }
 
-    /// Notes that nothing more can be asked, and why.
+    /// Marks the connection as lost, and records the reason.
     fn lose(&mut self, error: &sqlx::Error, what: &str) -> StoreError {
         self.lost.insert(meaning(error, what)).clone()
     }
@@ -593,7 +597,7 @@ fn left(deadline: Instant) -> Duration {
     deadline.saturating_duration_since(clock())
 }
 
-/// A time limit in the server's words. Zero would mean none.
+/// Formats a timeout as a server setting. Zero would disable the timeout.
 fn limit(time: Duration) -> String {
     time.as_millis().max(1).to_string()
 }

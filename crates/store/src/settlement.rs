@@ -20,7 +20,8 @@ use payments::money::Totals;
 use payments::settlement::{BreakKind, Report};
 use pgconnect::Session;
 
-/// How long a batch, or the comparison of a whole report, may take: a million lines are more than a click.
+/// The timeout for one batch, or for comparing a whole report. It is long because a report can have
+/// a million lines.
 pub const LOAD_TIMEOUT: Duration = Duration::from_mins(10);
 
 impl PgStore {

@@ -36,7 +36,7 @@ pub enum CannotRecord {
     #[error("{path} cannot be written: {why}. Choose a name in a directory that you can write to")]
     Unwritable {
         path: PathBuf,
-        /// What the system said.
+        /// The operating system's error.
         why: io::Error,
     },
 }
@@ -189,7 +189,7 @@ impl RecordingWriter {
         let Some(lines) = &self.lines else { return };
         match lines.try_send(line) {
             Ok(()) => {}
-            // The writer has ended, and has said why.
+            // The writer has ended, and has reported why.
             Err(TrySendError::Disconnected(_)) => self.lines = None,
             Err(TrySendError::Full(_)) => {
                 self.lines = None;
@@ -226,7 +226,7 @@ impl RecordingScreen {
         Some(Self { size, inner, sent })
     }
 
-    /// Draws a frame and returns what changed, as a terminal is told. `None` when nothing did.
+    /// Draws a frame and returns what changed, as terminal output. `None` when nothing did.
     fn draw(&mut self, masked: &MaskedConsole, now: Now) -> Option<String> {
         self.inner.draw(|frame| masked.view(frame, now)).ok()?;
         let bytes =

@@ -1,4 +1,4 @@
-//! A film is played, paused, stepped and jumped through.
+//! Plays a recording, with pausing, stepping and seeking.
 
 use ratatui::Terminal;
 use ratatui::backend::TestBackend;

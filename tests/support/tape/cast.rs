@@ -1,4 +1,4 @@
-//! The film of a played tape: hidden stretches are cut to nothing.
+//! The recording of a played tape, with the hidden parts cut out.
 
 use std::time::{Duration, Instant};
 

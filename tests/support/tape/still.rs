@@ -1,6 +1,6 @@
-//! A picture of the terminal's cells as PNG: what the README shows.
+//! Renders the terminal's cells as a PNG image for the README.
 //!
-//! The font comes with a crate, so that the pictures are the same on every machine.
+//! The font comes with a crate, so that the images are the same on every machine.
 
 use ab_glyph::{Font as _, FontRef, PxScale, ScaleFont as _, point};
 

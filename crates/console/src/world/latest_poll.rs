@@ -68,7 +68,7 @@ pub struct LatestPoll {
     generation: u64,
     /// The last failed polls, newest last.
     pub errors: VecDeque<Failed>,
-    /// How many polls failed in a row, and when the next one is due, as the poller said.
+    /// When the next poll is due, as reported by the poller.
     pub next_try: Option<Instant>,
 }
 
@@ -177,7 +177,8 @@ impl LatestPoll {
         }
     }
 
-    /// The database's clock now: what the last poll said and the time since.
+    /// Estimates the database's current time: its time at the last poll plus the time elapsed
+    /// since.
     pub fn db_now(&self, now: Now) -> Instant {
         match &self.shown {
             Some(seen) => age(seen.at.0, now.0).after(seen.situation.snapshot().db_now),

@@ -20,7 +20,7 @@ const KEPT: usize = MOST_DECISIONS;
 /// A reading this old is "last seen", not now: the list is read every few seconds, or with every third poll at the latest.
 const OLD: Seconds = Seconds(20);
 
-/// One hand back and how it was seen last.
+/// A request to let the service retry, in its last observed state.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct ObservedRetry {
     /// The request as the database had it.
@@ -32,7 +32,7 @@ pub struct ObservedRetry {
     waited_for: WaitedFor,
 }
 
-/// Whether the database still lists a hand back.
+/// Whether the database still lists a retry request.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Listed {
     /// The database answers, or has not been asked since.
@@ -41,7 +41,7 @@ pub enum Listed {
     NotAt(Instant),
 }
 
-/// Whether somebody at this console is told what becomes of it.
+/// Whether the user of this console is notified of the retry's outcome.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 enum WaitedFor {
     Nobody,
@@ -59,7 +59,8 @@ enum News {
 #[derive(Debug, Default)]
 pub struct RetryRequests {
     seen: BTreeMap<ResumeId, ObservedRetry>,
-    /// What was handed back from here and not seen yet, with the newest there was before.
+    /// The records for which this console requested a retry that has not been read yet, each with
+    /// its newest earlier request.
     expected: BTreeMap<RecordId, Option<ResumeId>>,
     news: Vec<News>,
     /// Why the list cannot be read, since it could not.
@@ -67,12 +68,13 @@ pub struct RetryRequests {
 }
 
 impl RetryRequests {
-    /// A hand back was made from here; what becomes of it is told, however late it is first seen.
+    /// Notes that this console requested a retry, so that its outcome is reported however late the
+    /// request is first read.
     pub fn expect(&mut self, id: RecordId, newest_before: Option<ResumeId>) {
         self.expected.insert(id, newest_before);
     }
 
-    /// Whether a hand back of this record was made from here and has not been read yet.
+    /// Whether this console requested a retry of this record that has not been read yet.
     pub fn is_expected(&self, id: &RecordId) -> bool {
         self.expected.contains_key(id)
     }
@@ -149,7 +151,8 @@ impl RetryRequests {
         );
     }
 
-    /// Marks what a reading at `at` should have had. What was said to have ended needs no list any more.
+    /// Marks the retry requests that a read at `at` should have listed but did not. Those already
+    /// reported as ended no longer need to be listed.
     fn miss(&mut self, at: Instant, gone: impl Fn(&ResumeRequest) -> bool) {
         for seen in self.seen.values_mut() {
             if seen.request.state.is_reported() || at <= seen.read_at || !gone(&seen.request) {
@@ -174,19 +177,19 @@ impl RetryRequests {
         reported.collect()
     }
 
-    /// The newest hand back of a record.
+    /// Returns the newest retry request of a record.
     pub fn get(&self, id: &RecordId) -> Option<&ObservedRetry> {
         self.seen.values().rev().find(|seen| seen.request.id == *id)
     }
 
-    /// Every hand back, newest first.
+    /// Returns every retry request, newest first.
     pub fn newest_first(&self) -> impl Iterator<Item = &ObservedRetry> {
         self.seen.values().rev()
     }
 }
 
 impl World {
-    /// Why what was read about a hand back may not be so now; `None`: it is.
+    /// Returns why the data about a retry request may be stale, or `None` if it is current.
     pub fn retry_data_warning(&self, seen: &ObservedRetry, now: Now) -> Option<String> {
         if seen.request.state.is_reported() {
             return None;

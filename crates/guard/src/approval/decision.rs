@@ -1,6 +1,7 @@
 //! Decisions that end an operation and are left to the team's service: adopt, fail, reverse and not charged.
 //!
-//! Unlike a retry, none of them can cause a charge. The service only records what the provider has already said.
+//! Unlike a retry, none of them can cause a charge. The service only records what the provider has
+//! already reported.
 
 use super::request::{DecisionKind, ResumeRequest};
 use super::retry_result::Line;

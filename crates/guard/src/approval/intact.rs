@@ -65,7 +65,8 @@ impl StoredPlan {
         message == describe_limits(&self.change, &self.promises) && self.promises_fit(terms)
     }
 
-    /// Whether the promises are those that a plan makes for this change. Only what the provider said is free text.
+    /// Whether the promises are those that a plan makes for this change. Only the provider's
+    /// response is free text.
     #[expect(
         clippy::wildcard_enum_match_arm,
         reason = "what is not listed cannot be approved"

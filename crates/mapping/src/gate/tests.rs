@@ -37,7 +37,7 @@ const REFUSED: &[&str] = &[
     "CALL unstuck.p()",
     "EXPLAIN ANALYZE SELECT 1",
     "NOTIFY a",
-    // what two readers could cut in two ways
+    // text that two parsers could tokenise differently
     "SELECT 1 -- \r; DELETE FROM payments",
     "SELECT $$; DELETE FROM payments; $$",
     "SELECT E'\\'; DELETE FROM payments; --'",

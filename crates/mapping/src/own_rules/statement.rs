@@ -134,7 +134,7 @@ fn select_list(columns: &Columns) -> String {
     };
     list.push(format!("{amount} AS amount"));
     list.push(format!("{} AS at", value("at", "timestamptz")));
-    // The Invariants screen has no column for the order.
+    // The Rules tab has no column for the order.
     list.push(format!(
         "concat_ws(': ', 'order ' || {}, {}) AS detail",
         value("order_id", "text"),

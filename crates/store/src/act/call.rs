@@ -34,7 +34,7 @@ pub(crate) struct Answered {
     pub(crate) read_back: Option<Value>,
 }
 
-/// Why there is no answer. Sentences.
+/// The reason why a call returned no result. Each variant holds a message in full sentences.
 #[derive(Debug, Clone)]
 pub(crate) enum Failed {
     /// The server reported an error, or the call was not sent: nothing changed.

@@ -154,7 +154,8 @@ async fn ask(
     if matches!(&seen, Ok(one) if one.standby && !one.up_to_date)
         && locked(shared_state).server.up_to_date.is_none()
     {
-        // What was just received is replayed a moment later: one look alone cannot tell that from a delay.
+        // WAL is replayed a moment after it is received, so a single reading cannot distinguish
+        // that from replication lag.
         seen = asking.reading.fetch::<Look>(&request).await.and_then(only);
     }
     match seen {
@@ -268,7 +269,8 @@ impl Server {
             return;
         }
         let next = "Connect to the primary, or find out why replication is behind.";
-        // What was replayed last may be old because nothing was written since. What a poll saw then counts.
+        // The last replayed change may be old only because nothing was written since. In that case,
+        // use the time at which a poll last saw the standby up to date.
         let Some(known) = look.replayed_at.max(self.up_to_date.filter(|_| !slow)) else {
             let what = "The age of this data is NOT KNOWN: this standby has not replayed any changes \
              yet.";

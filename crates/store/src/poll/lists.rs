@@ -93,7 +93,7 @@ impl ListQuery {
         let wanted = last.map_or(0, |last| last.next_page);
         let page = wanted.min(*pages.end()).max(*pages.start());
         let late = Given::int(options.policy.stuck_after.0);
-        // The oldest transaction is another one all the time.
+        // The oldest transaction changes constantly, so it is left out.
         let signals = pulse.value().into_iter().flatten();
         let signals = signals.filter(|one| one.signal != Signal::Xmin);
         Self {

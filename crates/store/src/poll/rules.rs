@@ -28,12 +28,13 @@ use payments::time::{Instant, Seconds};
 /// How far back the very first window reads. Slices read the rest.
 const FIRST_WINDOW: Seconds = Seconds(60);
 
-/// A console that was just opened asks every rule at least this often, for so long: whoever opens one because
-/// something goes wrong does not wait a minute for a rule that is otherwise asked once a minute.
+/// After startup every rule is checked at least this often, for this long. A user who opens the
+/// console during an incident then need not wait for a rule that normally runs once a minute.
 const EAGER_CADENCE: Seconds = Seconds(10);
 const EAGER_FOR: Seconds = Seconds(90);
 
-/// A window rests for 10 s a millisecond that it took, up to this: a breach is on screen within a minute.
+/// A window check pauses 10 s for each millisecond that it took, up to this limit, so that a
+/// violation is on screen within a minute.
 const LONGEST_REST: Seconds = Seconds(40);
 
 /// A row is committed a moment after the time it carries, so each window begins inside the last.
@@ -55,7 +56,7 @@ pub(crate) struct RuleCache {
     /// The first window of this connection, and the time that slices go by: both by the database's clock.
     began: Option<Instant>,
     now: Instant,
-    /// How long the past was read on this connection.
+    /// The time spent checking older rows on this connection.
     pub(crate) spent: Duration,
     attention: Attention,
     /// The rest that is still owed for repeated checks of old rows.
@@ -101,8 +102,8 @@ impl RuleCache {
         reports
     }
 
-    /// The next stretch of the past to ask about: rules take turns, so that a slow one does not hold up the others.
-    /// A rule that lacks a policy value had no window, and so gets no slice.
+    /// Returns the next range of older rows to check. Rules take turns, so that a slow one does not
+    /// delay the others. A rule that lacks a policy value had no window, and so gets no slice.
     pub(crate) fn next_slice<'a>(
         &self,
         rules: &'a [RuleFile],
@@ -140,7 +141,8 @@ impl RuleCache {
         self.entries.entry(file.rule.id.clone()).or_default()
     }
 
-    /// After a loss the database may be another one: everything is read again. What was broken stays so until then.
+    /// Restarts all checks after a lost connection, because the database may be a different one.
+    /// Known violations are kept until they are checked again.
     pub(super) fn begin_again(&mut self) {
         (self.began, self.spent) = (None, Duration::ZERO);
         self.entries.values_mut().for_each(Entry::begin_again);
@@ -223,7 +225,7 @@ fn unanswerable(file: &RuleFile, policy: &RulePolicy) -> Option<String> {
     }
 }
 
-/// Asks one rule about the rows touched in a stretch of time.
+/// Checks one rule against the rows changed in a time range.
 pub(crate) async fn ask(
     file: &RuleFile,
     stretch: Stretch,

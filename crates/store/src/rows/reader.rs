@@ -72,7 +72,7 @@ impl<'r> Reader<'r> {
         T::field(self, column)
     }
 
-    /// The same by its place.
+    /// Reads a column by its position.
     pub(crate) fn nth<T: Field>(&self, place: usize) -> Result<T, StoreError> {
         self.get(self.row.columns().get(place).map_or("", Column::name))
     }

@@ -18,7 +18,7 @@ pub(super) fn header(header: &Value) -> String {
     )
 }
 
-/// Remembers what was said last, so that polls and repeated reads add only what has changed.
+/// Remembers what was reported last, so that polls and repeated reads add only what has changed.
 #[derive(Debug, Default)]
 pub(super) struct Narrator {
     snapshot: BTreeSet<String>,

@@ -1,5 +1,5 @@
-//! The time axis that all charts of a screen share, and what the database says of it. Nothing here depends on when this
-//! console was opened: two consoles show the same picture.
+//! The time axis that all charts of a screen share, and what the database reports for it. Nothing
+//! here depends on when this console was opened: two consoles show the same charts.
 
 use payments::rates::{Minute, Rates};
 use payments::record::Record;

@@ -12,7 +12,7 @@ use payments::time::{Instant, Seconds, age};
 /// No row of a payment is older. PostgreSQL knows no earlier time that we could name.
 const EARLIEST: Instant = DateTime::UNIX_EPOCH;
 
-/// A slice is made as long as takes about this much of the server's time.
+/// Slices are sized so that each takes about this much server time.
 const SLICE_TAKES: Duration = Duration::from_millis(30);
 
 /// The shortest slice, and the first one.
@@ -24,7 +24,7 @@ const LONGEST_WINDOW: Seconds = Seconds(120);
 /// A slice longer than this has met nothing for long: the next one reads all that is left.
 const LONGEST: Seconds = Seconds(365 * 86_400);
 
-/// What broke a rule, and a slice that failed, is asked about again after this time.
+/// The delay before a range with a violation, or a failed slice, is checked again.
 const ASK_AGAIN: Seconds = Seconds(30);
 
 /// Rows touched after `since` and up to `until`.
@@ -40,12 +40,12 @@ impl Stretch {
     }
 }
 
-/// A stretch of the past to ask about, and why.
+/// A time range of older rows to check, and the reason for checking it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Slice {
     /// The next one that this pass has not read.
     Further(Stretch),
-    /// It showed a breach.
+    /// A range that had a violation.
     Again(Stretch),
 }
 
@@ -80,7 +80,7 @@ fn identity(breach: &Breach) -> impl Eq + Hash {
 
 #[derive(Default)]
 pub(crate) struct Entry {
-    /// When a window was last asked for, whatever came of it, and the rest that its cost asks for.
+    /// The time of the last window check, successful or not, and the pause that its cost requires.
     pub(super) tried: Option<(Instant, Seconds)>,
     /// The unique index that makes a breach impossible.
     pub(super) index: Option<String>,
@@ -140,7 +140,8 @@ impl Entry {
                 self.answered(stretch, &found, now);
             }
             Err(why) => {
-                // It only grows with each try. Slices have more time, and a budget.
+                // A failed window grows with each retry, so a long one is left to slices, which
+                // have a longer timeout and a budget.
                 if age(stretch.since, stretch.until) > LONGEST_WINDOW {
                     self.begin_again();
                 }
@@ -164,7 +165,8 @@ impl Entry {
         self.window(Stretch { since, until }, found, now);
     }
 
-    /// What to ask about next: what no slice of this pass has read, and every fourth time what broke the rule.
+    /// Returns the next range to check: one that this pass has not read or, every fourth time, one
+    /// that had a violation.
     pub(super) fn next_slice(&self, every: Duration, now: Instant) -> Option<Slice> {
         let read_to = self.read_to.filter(|_| self.index.is_none())?;
         if self.slice_failed.as_ref().is_some_and(|(at, _)| now < *at) {
@@ -216,7 +218,7 @@ impl Entry {
             Ok(found) => found,
             Err(why) => {
                 self.length = Some(Seconds(length.as_secs() / 8).max(SHORTEST));
-                // What runs into the time limit again and again must leave the other rules their time.
+                // A rule that keeps timing out must leave time for the other rules.
                 let again = self
                     .slice_failed
                     .as_ref()
@@ -240,7 +242,8 @@ impl Entry {
         }
     }
 
-    /// Takes an answer: what the stretch showed before and does not show now is repaired.
+    /// Records the result for a time range. Earlier violations in that range that no longer appear
+    /// count as repaired, unless the result reached the row limit.
     fn answered(&mut self, stretch: Stretch, found: &[Breach], now: Instant) {
         if found.len() < MOST_BREACHES {
             self.seen.retain(|seen| !stretch.contains(seen.stretch));
