@@ -74,8 +74,12 @@ impl Gap {
                 stamp(*since),
                 spoken(*lag)
             ),
-Self::NoList => "charges that no payment names, and the newest changes of paid payments (there is no list by time)".to_owned(),
-Self::UnknownRows { count } => format!("unpaid payments that the provider cannot tell about ({count})"),
+            Self::NoList => "charges that no payment names, and the newest changes of paid \
+                             payments (there is no list by time)"
+                .to_owned(),
+            Self::UnknownRows { count } => {
+                format!("unpaid payments that the provider cannot tell about ({count})")
+            }
             Self::LateChanges => "refunds and disputes of older payments".to_owned(),
             Self::RefusedList { name } => {
                 format!("late {name} (their list cannot be read; check the key's permissions)")
