@@ -42,6 +42,7 @@ fn sample(shape: &Shape) -> String {
         Shape::Text | Shape::TextOrTexts | Shape::Scalars | Shape::Role(_) => "'x'",
         Shape::Texts => "['x']",
         Shape::Integer => "1",
+        Shape::Integers => "[409]",
         Shape::Boolean => "true",
         Shape::Pointer => "'/x'",
         Shape::Pointers => "['/x']",

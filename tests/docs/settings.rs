@@ -94,6 +94,7 @@ fn type_name(shape: &Shape) -> String {
         Shape::TextOrTexts => "string or list",
         Shape::Duration | Shape::Role(Kind::Duration) => "duration",
         Shape::Integer => "integer",
+        Shape::Integers => "list of integers",
         Shape::Boolean => "boolean",
         Shape::Pointer => "pointer",
         Shape::Pointers => "list of pointers",

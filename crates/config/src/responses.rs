@@ -4,6 +4,7 @@ use std::path::Path;
 
 use declared::{self, Placed, Section};
 use payments::time::Seconds;
+use responses::KeyInUse;
 use responses::filter::Filter;
 use responses::line::{Field, FieldNames, Format, Parser};
 use responses::prometheus::{self, Address, PlainHttp, Query, Values};
@@ -62,12 +63,14 @@ fn read_source(config: &Path, section: &mut Section<'_>) -> Option<Source> {
             words.collect::<Option<Vec<String>>>()
         },
     );
-    let from_prometheus = section.section("prometheus").and_then(read_prometheus);
+    let key_in_use = read_key_in_use(section);
+    let from_prometheus = section.section("prometheus");
+    let from_prometheus = from_prometheus.and_then(|one| read_prometheus(one, key_in_use.clone()));
     if given == ["prometheus"] {
         refuse_log_options(section);
         return from_prometheus;
     }
-    let options = read_log_options(section);
+    let options = read_log_options(section, key_in_use);
     if let Some(path) = file {
         let path = path.into_inner();
         return Some(Source::File { path, options });
@@ -86,6 +89,16 @@ fn read_source(config: &Path, section: &mut Section<'_>) -> Option<Source> {
         arguments: arguments.to_vec(),
         options,
     })
+}
+
+fn read_key_in_use(section: &mut Section<'_>) -> KeyInUse {
+    let expected = "a list of HTTP statuses from 400 to 599, such as [409, 423]";
+    let statuses = section.typed("key_in_use", expected, |value| {
+        let items = value.as_array()?.iter();
+        let statuses = items.map(|item| item.get_ref().as_integer()?.as_str().parse().ok());
+        KeyInUse::new(statuses.collect::<Option<_>>()?)
+    });
+    statuses.map(Placed::into_inner).unwrap_or_default()
 }
 
 fn refuse_log_options(section: &mut Section<'_>) {
@@ -107,7 +120,7 @@ fn refuse_log_options(section: &mut Section<'_>) {
     }
 }
 
-fn read_log_options(section: &mut Section<'_>) -> LogOptions {
+fn read_log_options(section: &mut Section<'_>, key_in_use: KeyInUse) -> LogOptions {
     let format = section.parsed("format", |word| {
         word.parse::<Format>()
             .map_err(|_| "must be one of: auto, combined, logfmt, json".to_owned())
@@ -132,6 +145,7 @@ fn read_log_options(section: &mut Section<'_>) -> LogOptions {
             zone: zone.map(Placed::into_inner),
         },
         filter: Filter { methods, paths },
+        key_in_use,
         max_silence: max_silence.map_or(LogOptions::default().max_silence, Placed::into_inner),
     }
 }
@@ -166,7 +180,7 @@ fn read_fields(mut section: Section<'_>) -> FieldNames {
     names
 }
 
-fn read_prometheus(mut section: Section<'_>) -> Option<Source> {
+fn read_prometheus(mut section: Section<'_>, key_in_use: KeyInUse) -> Option<Source> {
     let allow_http = section.typed("allow_http", "true or false", DeValue::as_bool);
     let plain_http = match allow_http.map(Placed::into_inner) {
         Some(true) => PlainHttp::Allowed,
@@ -219,6 +233,7 @@ fn read_prometheus(mut section: Section<'_>) -> Option<Source> {
             expression: expression?.into_inner(),
             values: values.map_or(Values::Counter, Placed::into_inner),
             status_label: status_label.map(Placed::into_inner),
+            key_in_use,
         },
         token_variable: token_variable.map(Placed::into_inner),
     })

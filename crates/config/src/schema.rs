@@ -74,6 +74,7 @@ pub enum Shape {
     Duration,
     /// A whole number of 0 or more.
     Integer,
+    Integers,
     Boolean,
     Choice(Vec<&'static str>),
     /// A JSON pointer into a provider's response.

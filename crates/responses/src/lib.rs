@@ -9,6 +9,7 @@
 
 pub mod filter;
 pub mod follow;
+mod key_in_use;
 pub mod line;
 pub mod prometheus;
 pub mod split;
@@ -17,6 +18,8 @@ pub mod tally;
 use monitor::snapshot::Offender;
 use payments::rates::Rates;
 use payments::time::Seconds;
+
+pub use key_in_use::KeyInUse;
 
 /// How far back the counts go.
 const HOUR: Seconds = Seconds(3_600);

@@ -1,10 +1,11 @@
-//! Parses one line of an access log: combined, logfmt or JSON.
+//! Parses one line of an access log: combined, logfmt, JSON, or the default of uvicorn or morgan.
 
 mod combined;
 mod fields;
 mod json;
 mod logfmt;
 mod time;
+mod untimed;
 
 use payments::time::{Instant, Seconds};
 
@@ -67,6 +68,21 @@ pub enum Fault {
     NoStatus,
     #[error("no readable time was found; name its field with `time` in [responses.fields]")]
     NoTime,
+    #[error(
+        "uvicorn's line has no time; add --timestamps to `kubectl logs` or `docker logs`, or put \
+     %(asctime)s into the access formatter of uvicorn's --log-config"
+    )]
+    NoTimeFromUvicorn,
+    #[error(
+        "morgan's line has no time; use morgan(\"combined\"), or add --timestamps to `kubectl logs` \
+     or `docker logs`"
+    )]
+    NoTimeFromMorgan,
+    #[error(
+        "Lograge's line has no time; add the field `time` in config.lograge.custom_options, or add \
+     --timestamps to `kubectl logs` or `docker logs`"
+    )]
+    NoTimeFromLograge,
     #[error("the time has no zone; set `time_zone` in [responses]")]
     NoZone,
     #[error("the time is in the future; check the clocks and `time_zone`")]
@@ -115,7 +131,9 @@ impl Parser {
             Format::Auto => {
                 let detected = json::parse(text, self)
                     .or_else(|| combined::parse(text, self.zone))
-                    .or_else(|| logfmt::parse(text, self));
+                    .or_else(|| untimed::parse(text, self.zone))
+                    .or_else(|| logfmt::parse(text, self))
+                    .or_else(|| untimed::is_uvicorn_message(text).then_some(Ok(Entry::Message)));
                 return detected.unwrap_or(Err(Fault::UnknownFormat));
             }
             Format::Combined => combined::parse(text, self.zone),

@@ -37,6 +37,7 @@ pub struct Query {
     pub values: Values,
     /// The label that holds the HTTP status. Without it, the common names are tried.
     pub status_label: Option<String>,
+    pub key_in_use: crate::KeyInUse,
 }
 
 /// Whether an expression only selects series, such as `http_requests_total{job="payments"}`.

@@ -24,6 +24,7 @@ const UNREADABLE_IN_A_ROW: u64 = 20;
 pub struct LogOptions {
     pub parser: Parser,
     pub filter: Filter,
+    pub key_in_use: crate::KeyInUse,
     /// A log whose newest response is older than this is taken to be no longer written.
     pub max_silence: Seconds,
 }
@@ -33,6 +34,7 @@ impl Default for LogOptions {
         Self {
             parser: Parser::default(),
             filter: Filter::default(),
+            key_in_use: crate::KeyInUse::default(),
             max_silence: HOUR,
         }
     }
@@ -166,7 +168,7 @@ impl Tally {
                 ..Minute::default()
             }
         } else {
-            Minute::with_status(response.status, 1)
+            Minute::with_status(self.options.key_in_use.counted_as(response.status), 1)
         };
         let sum = self.seconds.entry(at).or_default();
         *sum = sum.plus(counts);

@@ -80,6 +80,7 @@ fn value(shape: &Shape, definitions: &mut Definitions) -> Value {
             shared("duration", duration, definitions)
         }
         Shape::Integer => json!({ "type": "integer", "minimum": 0 }),
+        Shape::Integers => list_of(&json!({ "type": "integer", "minimum": 0 })),
         Shape::Boolean => json!({ "type": "boolean" }),
         Shape::Choice(words) => json!({ "type": "string", "enum": words }),
         Shape::Role(Kind::Setting(words)) => json!({ "type": "string", "enum": words }),

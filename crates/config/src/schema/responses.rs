@@ -45,6 +45,13 @@ pub(super) fn keys() -> Vec<Key> {
         )
         .default_is("all paths"),
         key(
+            "key_in_use",
+            Shape::Integers,
+            "The statuses with which your service says that an idempotency key is in use. They \
+             are counted and shown as 409.",
+        )
+        .default_is("409"),
+        key(
             "time_zone",
             Text,
             "The zone of log times that have none: `UTC`, `local` or an offset such as \

@@ -196,5 +196,13 @@ fn read_time(record: &impl Record, prefix: &str, parser: &Parser) -> Result<Inst
     let in_fields =
         values(record, Field::Time, &parser.fields).map(|text| time::parse(&text, parser.zone));
     let in_prefix = std::iter::once_with(|| time::find(prefix, parser.zone));
-    time::first_readable(in_fields.chain(in_prefix))
+    let is_lograge = || {
+        ["controller", "action"]
+            .iter()
+            .all(|name| record.get(name).is_some())
+    };
+    match time::first_readable(in_fields.chain(in_prefix)) {
+        Err(Fault::NoTime) if is_lograge() => Err(Fault::NoTimeFromLograge),
+        at => at,
+    }
 }

@@ -119,7 +119,7 @@ pub(super) fn count(
     let mut minutes = Vec::new();
     let mut offenders: BTreeMap<(Scope, String), Offender> = BTreeMap::new();
     for (series, samples) in all.iter().zip(&samples) {
-        let status = series.status(query)?;
+        let status = query.key_in_use.counted_as(series.status(query)?);
         let per_minute = match query.values {
             Values::Counter => increases(samples, scraped.get(&series.target())),
             Values::PerSecond => scaled(samples, 60.0),

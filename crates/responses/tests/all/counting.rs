@@ -107,3 +107,20 @@ fn a_zero_that_could_be_false_is_not_known() {
     assert_eq!(count(&format_changed), Err(stopped));
     assert_eq!(recent(&count(&line(600, 201)).unwrap()), (0, 0, 0));
 }
+
+#[test]
+fn only_the_named_statuses_mean_that_a_key_is_in_use() {
+    let log = [line(9, 423), line(8, 423), line(7, 409), line(6, 201)].concat();
+    assert_eq!(recent(&count(&log).unwrap()), (4, 1, 0));
+    for (statuses, conflicts) in [(vec![423], 2), (vec![409, 423], 3)] {
+        let options = LogOptions {
+            key_in_use: responses::KeyInUse::new(statuses).unwrap(),
+            ..LogOptions::default()
+        };
+        assert_eq!(
+            recent(&count_with(options, &log).unwrap()),
+            (4, conflicts, 0)
+        );
+    }
+    assert_eq!(responses::KeyInUse::new(vec![200]), None);
+}

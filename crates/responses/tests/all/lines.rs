@@ -47,6 +47,11 @@ I, [2026-03-02T09:00:11Z #7] INFO -- : method=POST path=/pay status=409 time=12.
 {"timestamp":1772442011999999999,"status":"error","statusCode":409,"method":"POST","url":"/pay"}
 {"ts":1772442011000123,"status":409,"method":"POST","path":"/pay"}
 2026-03-02T09:00:11.5Z stdout F {"status":409,"method":"POST","path":"/pay"}
+2026-03-02T09:00:11.123456789Z INFO:     10.0.0.7:51234 - "POST /pay?a=1&b=2 HTTP/1.1" 409 Conflict
+[pod/pay-1/app] 2026-03-02T09:00:11Z INFO:     ::1:51234 - "POST /pay?x="200 HTTP/1.1" 409
+2026-03-02T09:00:11.5Z POST /pay?a=1&b=2 409 38 - 3.204 ms
+{"log":"2026-03-02T09:00:11Z \u001b[0mPOST /pay \u001b[33m409\u001b[0m 3.204 ms - 38\u001b[0m\n","stream":"stdout","time":"2026-03-02T09:00:11.1Z"}
+{"log":"INFO:     10.0.0.7:51234 - \"POST /pay HTTP/1.1\" 409 Conflict\n","stream":"stdout","time":"2026-03-02T09:00:11.1Z"}
 web-1  | {"time":1772442011,"status":409,"method":"POST","path":"/pay"}
 {"log":"method=POST path=/pay status=409\n","stream":"stdout","time":"2026-03-02T09:00:11.1Z"}
 "#;
@@ -112,6 +117,20 @@ fn a_line_that_is_no_response_says_why() {
             Err(Fault::UnknownFormat),
         ),
         (r#"{"status":409,"time":34}"#, Err(Fault::NoTime)),
+        (
+            r#"INFO:     10.0.0.7:51234 - "POST /pay HTTP/1.1" 409 Conflict"#,
+            Err(Fault::NoTimeFromUvicorn),
+        ),
+        ("POST /pay 409 38 - 3.2 ms", Err(Fault::NoTimeFromMorgan)),
+        (
+            "method=POST controller=PaymentsController action=create status=409",
+            Err(Fault::NoTimeFromLograge),
+        ),
+        ("INFO:     Started server process [7]", Ok(Entry::Message)),
+        (
+            "time=1772442011 level=info note=saw POST /pay 409 38 - 3.2 ms",
+            Ok(Entry::Message),
+        ),
         ("time=2026-03-02T10:00:00Z status=409", Err(Fault::Future)),
         ("time=1772442011 status=succeeded", Ok(Entry::Message)),
         ("time=1772442011 status=4090", Ok(Entry::Message)),

@@ -23,6 +23,7 @@ async fn ask(values: Values, status: u16, body: String) -> Result<Counts, QueryE
         expression: "http_requests_total".to_owned(),
         values,
         status_label: None,
+        key_in_use: responses::KeyInUse::new(vec![409, 423]).unwrap(),
     };
     let server = Prometheus::new(query, Some("t0ken".into()), Duration::from_mins(1)).unwrap();
     server.counts("Prometheus", now()).await
@@ -104,4 +105,11 @@ async fn a_response_that_is_no_result_is_not_known_and_repeats_no_token() {
     ] {
         assert_eq!(ask(Values::Counter, status, body).await, Err(expected));
     }
+}
+
+#[tokio::test]
+async fn another_status_for_a_key_in_use_counts_as_409() {
+    let locked = series("a", "423", &[4., 4., 4., 4., 4., 4., 9.], 0);
+    let counts = count(Values::Counter, &[locked]).await.unwrap();
+    assert_eq!(recent(&counts), (5, 5, 0));
 }
