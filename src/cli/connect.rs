@@ -66,11 +66,16 @@ pub fn providers(
     settings
         .providers
         .iter()
-        .map(|adapter| {
-            let opened = HttpProvider::open(adapter.clone(), variable, Limits::default());
-            (adapter.name.clone(), opened)
-        })
+        .map(|adapter| (adapter.name.clone(), open_provider(adapter, variable)))
         .collect()
+}
+
+fn open_provider(
+    adapter: &provider::Adapter,
+    variable: Variable<'_>,
+) -> Result<HttpProvider, OpenError> {
+    let provider = HttpProvider::open(adapter.clone(), variable, Limits::default())?;
+    Ok(provider.with_state_directory(state_directory(variable)))
 }
 
 /// Returns the usable providers, and an error message for each of the others.
@@ -129,7 +134,7 @@ pub fn consoles(
         };
         for adapter in &settings.providers {
             let open =
-                || HttpProvider::open(adapter.clone(), variable, Limits::default()).map(Arc::new);
+                || open_provider(adapter, variable).map(Arc::new);
             let left_out = |status| Summary::without_comparison(adapter.name.clone(), status);
             let provider = match opened.entry(adapter.name.clone()).or_insert_with(open) {
                 Ok(provider) => provider,

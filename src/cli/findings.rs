@@ -135,6 +135,9 @@ fn print(database: &Compared, out: &mut Out<'_>) {
         let description = Subject::from(finding).description;
         let line = format!("{} {description}.{order}", finding.kind.rule());
         out.line(&safe_text(&line));
+        if let Some(link) = &finding.dashboard {
+            out.line(&safe_text(&format!("   {link}")));
+        }
     }
     for mismatch in database.mismatches() {
         out.line(&safe_text(&Subject::from(mismatch).description));

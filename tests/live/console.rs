@@ -75,6 +75,7 @@ fn a_finding_is_acknowledged_only_with_act_a_reason_and_a_ticket() {
         money: Some(Money::new(500, "EUR")),
         at: ago(600),
         detail: "no payment of ours has this charge".to_owned(),
+        dashboard: Some("https://dashboard.acme.example/ch_7".to_owned()),
     };
     let summary = Summary {
         findings: vec![finding],
@@ -88,6 +89,11 @@ fn a_finding_is_acknowledged_only_with_act_a_reason_and_a_ticket() {
             .keys("<Enter>");
         console
     };
+    let link = "https://dashboard.acme.example/ch_7";
+    let mut rules = showing(summary.clone(), Acting::Off);
+    rules.keys("5<Enter>").shows(link).keys("c");
+    assert_eq!(rules.copied.last().map(String::as_str), Some(link));
+
     open(Acting::Off)
         .shows("--act")
         .shows_not("Acknowledge a finding");

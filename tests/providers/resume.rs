@@ -177,3 +177,15 @@ async fn wrong_credentials_give_the_providers_message_and_no_verdict() {
         );
     }
 }
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_second_ticket_does_not_repeat_vnpays_calibration() {
+    let (_shop, gateway, place) = Box::pin(shop()).await;
+    let asks_about_the_paid_one = |order: &str| {
+        triage(&place, order, "en");
+        let requests = gateway.take_requests();
+        requests.iter().any(|one| one.body.contains("\"vn1\""))
+    };
+    assert!(asks_about_the_paid_one("DH-102"));
+    assert!(!asks_about_the_paid_one("DH-103"));
+}

@@ -6,6 +6,7 @@
 //! The caller must send [`msg::Msg::Drawn`] after each frame, send [`msg::Msg::Wake`] no later than
 //! `Model::next_wake`, and run the effects without awaiting them.
 
+mod dashboard;
 pub mod decision;
 pub mod dialog;
 pub mod drill;

@@ -39,6 +39,7 @@ pub async fn calibrate(store: &PgStore, provider: &HttpProvider) -> CalibrationR
             links: provider.links(),
             misleading_fields: std::collections::BTreeSet::new(),
             objects: std::collections::BTreeSet::new(),
+            locations: std::collections::BTreeSet::new(),
         },
     }
 }

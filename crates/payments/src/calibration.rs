@@ -47,6 +47,9 @@ pub struct CalibrationReport {
     pub misleading_fields: BTreeSet<String>,
     /// The kinds of provider objects that this shop stores or links through, such as `checkout session`.
     pub objects: BTreeSet<String>,
+    /// The locations at which the paid payments were taken, for a provider that lists each apart.
+    #[serde(default, skip_serializing_if = "BTreeSet::is_empty")]
+    pub locations: BTreeSet<String>,
 }
 
 impl CalibrationReport {

@@ -15,12 +15,14 @@ mod attribution;
 mod details;
 mod owner;
 pub mod reported;
+mod unknown_id;
 
 pub use attribution::Named;
 pub use details::{
     ChargeDetails, DisputeState, FoundBy, Refund, RefundState, RefundVisibility, StoredBy,
 };
 pub use owner::ChargeOwner;
+pub use unknown_id::UnknownId;
 
 /// The provider-neutral state of a charge, as the recovery table uses it.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Hash, Serialize, Deserialize, strum::VariantArray)]
@@ -151,7 +153,11 @@ impl Observed {
 
     /// Whether both describe the same charge, possibly at different times.
     pub fn is_same_charge(&self, other: &Self) -> bool {
-        self.is(&other.provider_ref) || other.aliases.iter().any(|alias| self.is(alias))
+        let names_one_charge = |alias: &&ProviderRef| {
+            **alias == self.provider_ref || !other.details.checkouts.contains(alias)
+        };
+        let mut aliases = other.aliases.iter().filter(names_one_charge);
+        self.is(&other.provider_ref) || aliases.any(|alias| self.is(alias))
     }
 }
 

@@ -145,8 +145,19 @@ pub fn name_fits(column: LinkColumn, field: &str, values: &[&str]) -> bool {
         |value: &&str| value.len() < LONG_NUMBER && value.bytes().all(|byte| byte.is_ascii_digit());
     let words: &[&str] = match column.target() {
         LinkTarget::Order => &[
-            "order", "invoice", "booking", "cart", "purchase", "sale", "reserv", "ticket", "ref",
-            "number", "code",
+            "order",
+            "invoice",
+            "booking",
+            "cart",
+            "purchase",
+            "sale",
+            "reserv",
+            "ticket",
+            "ref",
+            "number",
+            "code",
+            "receipt",
+            "custom_id",
         ],
         LinkTarget::Payment => &["pay", "trans", "txn", "attempt", "charge", "ref"],
         LinkTarget::Key => &["key"],

@@ -3,7 +3,7 @@
 //! [`super::file`] parses it and [`super::http`] runs it. It holds the name of the variable with
 //! the secret, never the secret.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
 use chrono::FixedOffset;
 use reqwest::header::{HeaderMap, HeaderName};
@@ -66,6 +66,12 @@ pub struct Adapter {
     pub links: Links,
     /// The names of the objects that this shop stores or links through.
     pub used_objects: BTreeSet<String>,
+    /// The kinds of object that cannot be asked about, by the prefixes of their ids.
+    pub other_ids: BTreeMap<String, String>,
+    /// The locations that are declared or learned, for a list that covers one at a time.
+    pub locations: BTreeSet<String>,
+    /// The time after which an authorisation hold lapses, where the responses do not say so.
+    pub hold_life: Option<Seconds>,
     pub capacity: super::pace::Capacity,
     /// The provider's notation for amounts.
     pub counting: Counting,
@@ -141,8 +147,10 @@ impl Adapter {
 
     /// Whether a look-up applies to a payment that stores this id.
     pub(super) fn sends(&self, look_up: &LookUp, stored: Option<&ProviderRef>) -> bool {
+        let is_other_kind = stored.is_some_and(|id| self.other_kind(id).is_some());
         let stored = stored.map_or("", |id| self.object_of(id).name.as_str());
         match (look_up.matched, look_up.usage) {
+            (Some(Id::ProviderRef), _) if is_other_kind => false,
             // Objects without prefixes cannot be told apart by their ids, so each is tried.
             (Some(Id::ProviderRef), _) => {
                 look_up.object == stored
@@ -206,7 +214,7 @@ pub enum Uncaptured {
     /// The rest is released, and no field reports it.
     #[default]
     Released,
-    /// The rest is counted as refunded, though it was never paid (Stripe).
+    /// The rest may be counted as refunded, though it was never paid (Stripe).
     CountsAsRefunded,
 }
 
@@ -271,6 +279,10 @@ pub struct LookUp {
     pub support: Support,
     /// The responses that mean "no such object". Any other 404 may be a missing route.
     pub absent: Vec<NoSuchObject>,
+    /// The query parameter of a list that covers one location at a time.
+    pub location_parameter: Option<String>,
+    /// Headers that only this request has.
+    pub headers: HeaderMap,
 }
 
 impl LookUp {
@@ -380,7 +392,7 @@ pub enum Usage {
 pub enum Support {
     #[default]
     Declared,
-    /// The provider may reject or ignore the filter. Such a response is discarded and is not a failure.
+    /// The provider may reject the request or ignore its filter. Such a response is discarded and is not a failure.
     Optional,
 }
 

@@ -3,13 +3,18 @@
 mod account_list;
 mod follow;
 mod follow_up;
+mod hosted;
 mod listing;
+mod parent;
+mod parts;
 mod period;
 mod together;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
+use futures_util::FutureExt as _;
+use reqwest::header::HeaderMap;
 use sha2::{Digest as _, Sha256};
 use tokio::time::{Instant as Moment, timeout_at};
 
@@ -23,6 +28,7 @@ use super::adapter::{Adapter, Consistency, Detail, LookUp, NoSuchObject, Shape, 
 use super::answer::understand;
 use super::auth::Scheme;
 use super::caveats;
+use super::checkout;
 use super::clock;
 use super::conclude::{conclude, is_complete};
 use super::get_only::{Call, GetOnly, Limits};
@@ -32,6 +38,7 @@ use super::pace::Paces;
 use super::page::{Page, target_with_cursor};
 use super::read::{self, Charge};
 use super::requests::describe_status;
+use super::stored_id;
 use super::template::{Id, NotAsked};
 use super::window::{Span, Spans};
 
@@ -74,7 +81,7 @@ pub enum Completeness {
 
 #[derive(Debug, Clone)]
 pub struct Listed {
-    charges: Vec<Charge>,
+    pub charges: Vec<Charge>,
     pub rest: Completeness,
     steps: Vec<LookupStep>,
     started_at: Instant,
@@ -155,6 +162,7 @@ struct Expectation<'l> {
     support: Support,
     consistency: Option<Consistency>,
     call: Call,
+    headers: Option<&'l HeaderMap>,
 }
 
 impl<'l> From<&'l LookUp> for Expectation<'l> {
@@ -164,6 +172,7 @@ impl<'l> From<&'l LookUp> for Expectation<'l> {
             support: look_up.support,
             consistency: Some(look_up.consistency),
             call: Call::Get,
+            headers: Some(&look_up.headers),
         }
     }
 }
@@ -193,6 +202,8 @@ pub struct Asking<'a> {
     known: BTreeMap<ProviderRef, Charge>,
     /// The wrapper of each kind that was asked for, by the id of its charge.
     wrappers: BTreeMap<(String, ProviderRef), Option<Charge>>,
+    /// The locations of the charges that were read by id. They are listed besides the adapter's.
+    pub locations: BTreeSet<String>,
 }
 
 /// The requests that were sent for one record.
@@ -248,6 +259,7 @@ impl<'a> Asking<'a> {
             cut_short: BTreeSet::new(),
             known: BTreeMap::new(),
             wrappers: BTreeMap::new(),
+            locations: BTreeSet::new(),
         }
     }
 
@@ -281,20 +293,24 @@ impl<'a> Asking<'a> {
                 );
             responses.push((look_up, part));
         }
-        caveats::apply(
-            adapter,
-            query,
-            &responses,
-            conclude(query, &responses),
-            trace.started_at,
-        )
+        let mut outcome = conclude(query, &responses);
+        checkout::fold(adapter, query, &mut outcome, trace.started_at);
+        let mut outcome = caveats::apply(adapter, query, &responses, outcome, trace.started_at);
+        stored_id::explain(adapter, query, &mut outcome, &mut trace.steps);
+        outcome
     }
 
     /// Runs one look-up for one record. Every result is checked again on our side.
     async fn make(&mut self, look_up: &LookUp, query: &Query, trace: &mut Trace) -> LookUpResponse {
         let (charges, rest) = match look_up.shape {
             Shape::One => match self.one(look_up, query, &mut trace.steps).await {
-                Ok(charge) => (charge.into_iter().collect(), Completeness::Complete),
+                Ok(Some(found)) => {
+                    match self.with_payments(found, &mut trace.steps).boxed().await {
+                        Ok(charges) => (charges, Completeness::Complete),
+                        Err(rest) => (Vec::new(), rest),
+                    }
+                }
+                Ok(None) => (Vec::new(), Completeness::Complete),
                 Err(rest) => (Vec::new(), rest),
             },
             Shape::List { .. } => match self.list(look_up, query, trace).await {
@@ -358,9 +374,20 @@ impl<'a> Asking<'a> {
         {
             self.known.insert(id.clone(), charge.clone());
         }
-        let mut charge = self.follow(charge, &mut trace.steps).await?;
+        if look_up.matched == Some(Id::ProviderRef) {
+            self.locations.extend(charge.location.clone());
+        }
+        let charge = self.follow(charge, &mut trace.steps).await?;
+        let mut charge = self
+            .with_needed_parent(charge, query, &mut trace.steps)
+            .boxed()
+            .await;
         if look_up.matched.is_none() && !charge.carries_an_id_of(query) {
             charge = self.with_wrappers(charge, query, trace).await;
+            charge = self
+                .with_checkout(charge, query, &mut trace.steps)
+                .boxed()
+                .await;
             if !charge.may_be_of(query, None) {
                 return Ok(None);
             }
@@ -567,7 +594,8 @@ impl<'a> Asking<'a> {
             (_, None) => None,
         };
         let sent = self.paced(expected.consistency, || {
-            self.client.call(expected.call, target, account)
+            self.client
+                .call(expected.call, target, account, expected.headers)
         });
         let reply = match timeout_at(self.deadline, sent).await {
             Ok(reply) => reply,

@@ -17,6 +17,8 @@ pub struct Caveats {
     pub returned: Option<String>,
     /// A sentence that is shown when nothing is found.
     pub not_found: Option<String>,
+    /// A sentence that says which unpaid checkouts the provider does not show.
+    pub unknown_id: Option<String>,
     pub refunds: RefundVisibility,
 }
 
@@ -46,7 +48,9 @@ pub fn apply(
             let is_read = |(_, part): &Part<'_>| {
                 matches!(
                     part.rest,
-                    Completeness::Complete | Completeness::NotAsked(_)
+                    Completeness::Complete
+                        | Completeness::NotAsked(_)
+                        | Completeness::Unsupported(_)
                 )
             };
             if responses.iter().all(is_read)

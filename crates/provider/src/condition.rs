@@ -1,6 +1,8 @@
 //! Conditions on the fields of a response, as an adapter writes them in `when`.
 
+use super::clock;
 use super::json::{Json, Pointer};
+use super::read::instant;
 
 /// Holds if every pointer has one of its listed values.
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
@@ -12,6 +14,8 @@ pub enum ExpectedValue {
     Any,
     /// A number above zero, which may be written as a string.
     Positive,
+    /// A time in the past.
+    Past,
     /// A string that begins with this text.
     Prefix(String),
     /// Exactly this string, number or boolean.
@@ -35,6 +39,7 @@ impl ExpectedValue {
                 text.bytes().all(|b| b.is_ascii_digit() || b == b'.')
                     && text.bytes().any(|b| matches!(b, b'1'..=b'9'))
             }),
+            Self::Past => instant(found, None).is_some_and(|at| at < clock::now()),
             Self::Prefix(prefix) => found.scalar().is_some_and(|text| text.starts_with(prefix)),
             Self::Value(value) => value == found,
         }

@@ -173,7 +173,7 @@ impl Search<'_> {
         let client = &self.provider.client;
         let header = self.provider.declared.account_header.as_ref();
         let account = header.zip(self.account.map(ProviderAccount::as_str));
-        let reply = client.get(target, account).await;
+        let reply = client.get(target, account, None).await;
         let reply = reply.map_err(|_| EventId::NotKnown)?;
         if reply.status == 403 {
             return Err(EventId::Forbidden);

@@ -44,7 +44,6 @@ pub fn read(text: &str) -> Result<Adapter, Vec<Mistake>> {
 fn adapter(mut top: Section<'_>) -> Adapter {
     let definition = vec![top.identity()];
     let auth = top.section("auth").map(auth::read);
-    let scheme = auth.as_ref().map_or(Scheme::Header, |auth| auth.scheme);
     let own_header = auth.as_ref().map(|auth| auth.header.as_str());
     let headers = top
         .section("headers")
@@ -67,9 +66,9 @@ fn adapter(mut top: Section<'_>) -> Adapter {
         object.pair_with(&main.fields);
     }
     let read_look_up =
-        |section| look_up::read(section, &absent, &objects, scheme, Purpose::Charges);
+        |section| look_up::read(section, &absent, &objects, auth.as_ref(), Purpose::Charges);
     let read_changes =
-        |section| look_up::read(section, &absent, &objects, scheme, Purpose::Changes);
+        |section| look_up::read(section, &absent, &objects, auth.as_ref(), Purpose::Changes);
     let look_ups = look_ups.into_iter().map(read_look_up).collect();
     let reconciliation_list = top.section("sweep").map(read_look_up);
     let changes = top.sections("changes").into_iter().map(read_changes);
@@ -104,6 +103,9 @@ fn adapter(mut top: Section<'_>) -> Adapter {
                 ],
             )
         }),
+        hold_life: duration(&mut top, "hold_life"),
+        other_ids: top.section("other_ids").map(other_ids).unwrap_or_default(),
+        locations: BTreeSet::new(),
         decline_final_after: duration(&mut top, "decline_final_after"),
         caveats: top.section("limits").map(caveats).unwrap_or_default(),
         key_encoding: value(&mut top, "key_encoding", |word| {
@@ -263,10 +265,25 @@ fn caveats(mut section: Section<'_>) -> Caveats {
         paid: optional_text(&mut section, "paid"),
         returned: optional_text(&mut section, "returned"),
         not_found: optional_text(&mut section, "not_found"),
+        unknown_id: optional_text(&mut section, "unknown_id"),
         refunds: value(&mut section, "refunds", |word| one_of(word, &REFUNDS)),
     };
     section.close();
     caveats
+}
+
+fn other_ids(mut section: Section<'_>) -> BTreeMap<String, String> {
+    let kinds = section.rest("a text in quotes, such as \"a subscription\"", |value| {
+        value.as_str().map(str::to_owned)
+    });
+    let mut by_prefix = BTreeMap::new();
+    for (prefix, kind) in kinds {
+        if prefix.get_ref().is_empty() {
+            section.wrong(&prefix.span(), "a prefix cannot be empty");
+        }
+        by_prefix.insert(prefix.into_inner(), kind);
+    }
+    by_prefix
 }
 
 fn success(mut section: Section<'_>) -> Option<Condition> {
@@ -314,12 +331,16 @@ fn check(adapter: &Adapter, top: &Section<'_>) {
         );
     }
     let mut objects = adapter.objects.iter().chain([&adapter.main]);
-    if adapter.currency.is_none() && objects.any(|object| object.fields.currency.is_none()) {
+    let lacks_currency =
+        |object: &ObjectKind| object.fields.amount.is_some() && object.fields.currency.is_none();
+    if adapter.currency.is_none() && objects.any(lacks_currency) {
         wrong("set `fields.currency`, or a top-level `currency` if the responses name none");
     }
     let main = &adapter.main;
-    let has_requests =
-        main.follow_up.is_some() || main.disputes.is_some() || adapter.events.is_some();
+    let has_requests = main.follow_up.is_some()
+        || main.parent.is_some()
+        || main.disputes.is_some()
+        || adapter.events.is_some();
     if matches!(adapter.scheme(), Scheme::Signed(_))
         && (has_requests || !adapter.objects.is_empty())
     {

@@ -160,9 +160,10 @@ impl GetOnly {
         call: Call,
         target: &str,
         account: Option<(&HeaderName, &str)>,
+        headers: Option<&HeaderMap>,
     ) -> Result<Reply, NoReply> {
         match call {
-            Call::Get => self.get(target, account).await,
+            Call::Get => self.get(target, account, headers).await,
             Call::Status(query, created_at) => self.ask_status(query, target, created_at).await,
         }
     }
@@ -172,9 +173,11 @@ impl GetOnly {
         &self,
         target: &str,
         account: Option<(&HeaderName, &str)>,
+        headers: Option<&HeaderMap>,
     ) -> Result<Reply, NoReply> {
         let url = self.below_base(target)?;
-        let mut request = self.client.get(url);
+        let headers = headers.cloned().unwrap_or_default();
+        let mut request = self.client.get(url).headers(headers);
         if let Some((name, account)) = account {
             let value = HeaderValue::from_str(account).map_err(|_| NoReply::NotSent)?;
             request = request.header(name, value);

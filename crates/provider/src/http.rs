@@ -145,6 +145,7 @@ impl HttpProvider {
             calibrations: Mutex::new(Calibrations {
                 adapter: Arc::new(adapter.clone()),
                 reports: BTreeMap::new(),
+                directory: None,
             }),
             declared: Box::new(adapter),
             key_mode,

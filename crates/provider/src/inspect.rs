@@ -1,12 +1,15 @@
 //! Requests that concern no particular payment of ours: reading one charge by any of its ids, and
 //! checking what the key may read.
 
+use futures_util::FutureExt as _;
+
 use payments::calibration::probe::Inspected;
 use payments::evidence::LookupStep;
 use payments::ids::{ProviderAccount, ProviderRef};
 use payments::query::Window;
 
 use super::ask::{Asking, Completeness};
+use super::checkout;
 use super::clock;
 use super::http::HttpProvider;
 use super::object::ObjectKind;
@@ -30,7 +33,13 @@ impl HttpProvider {
         account: Option<&ProviderAccount>,
     ) -> Result<Option<Inspected>, String> {
         self.check_pause()?;
-        self.inspect_now(id, account, Wrappers::Used).await
+        let found = self
+            .inspect_now(id, account, Wrappers::Used, &mut Vec::new())
+            .await?;
+        if let Some(location) = found.as_ref().and_then(|one| one.location.as_ref()) {
+            self.add_location(location);
+        }
+        Ok(found)
     }
 
     pub(super) async fn inspect_now(
@@ -38,6 +47,7 @@ impl HttpProvider {
         id: &ProviderRef,
         account: Option<&ProviderAccount>,
         wrappers: Wrappers,
+        steps: &mut Vec<LookupStep>,
     ) -> Result<Option<Inspected>, String> {
         let adapter = self.adapter();
         let wrappers: Vec<&ObjectKind> = if wrappers == Wrappers::All || !self.is_calibrated() {
@@ -47,7 +57,7 @@ impl HttpProvider {
         };
         let mut asking = self.asking(&[], &adapter);
         asking.account = account.cloned();
-        let found = read(&mut asking, id, &wrappers, &mut Vec::new()).await;
+        let found = read(&mut asking, id, &wrappers, steps).boxed().await;
         found.map_err(|rest| self.explain(rest))
     }
 
@@ -98,7 +108,12 @@ async fn read(
         return Ok(None);
     };
     let object = first.object.clone();
-    let mut charge = asking.follow(first, steps).await?;
+    let payments = asking.with_payments(first, steps).await?;
+    let Some(first) = checkout::representative(payments) else {
+        return Ok(None);
+    };
+    let charge = asking.follow(first, steps).await?;
+    let mut charge = asking.with_parent(charge, steps).await;
     for wrapper in wrappers.iter().filter(|wrapper| wrapper.name != object) {
         // A key without the right to read wrappers still finds the charge.
         if let Ok(Some(found)) = asking.wrapper_of(&charge, wrapper, steps).await {
@@ -110,6 +125,7 @@ async fn read(
         charge: charge.whole.map_err(super::ask::no_response)?,
         fields: charge.link_fields,
         wrapper_fields: charge.wrapper_fields,
+        location: charge.location,
         object: Some(object).filter(|name| !name.is_empty()),
     }))
 }

@@ -208,6 +208,11 @@ impl Pointer {
         (outer, parts.next().map(|inner| Self(inner.to_vec())))
     }
 
+    /// Whether this points into the member `name` of the whole object.
+    pub fn is_within(&self, name: &str) -> bool {
+        self.0.first().is_some_and(|first| first == name)
+    }
+
     pub fn dotted(&self) -> String {
         self.0.join(".")
     }

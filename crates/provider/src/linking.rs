@@ -9,6 +9,7 @@ use super::adapter::{Adapter, Consistency, LookUp, Shape};
 use super::declared::Section;
 use super::file::{duration, headers, timeout};
 use super::json::Pointer;
+use super::object::PARENT;
 use super::template::Id;
 
 impl Adapter {
@@ -64,6 +65,11 @@ impl Adapter {
                 );
                 continue;
             }
+            let mut lists = self.look_ups.iter().chain(&self.reconciliation_list);
+            if lists.any(|list| list.location_parameter.as_ref() == Some(name.get_ref())) {
+                self.locations.insert(value);
+                continue;
+            }
             let all = self
                 .look_ups
                 .iter_mut()
@@ -94,7 +100,7 @@ impl Adapter {
         links
     }
 
-    fn is_reference(&self, field: &str) -> bool {
+    pub(super) fn is_reference(&self, field: &str) -> bool {
         self.reference_field == Some(Pointer::from_dotted(field))
     }
 
@@ -139,7 +145,33 @@ impl Adapter {
         }
         adapter.apply(&report.links);
         adapter.used_objects.extend(report.objects.iter().cloned());
+        adapter.locations.extend(report.locations.iter().cloned());
+        let misleads = |field: &String| self.is_reference(field);
+        if report.misleading_fields.iter().any(misleads) {
+            adapter.drop_searches_by_payment();
+        }
         adapter
+    }
+
+    /// Removes the searches by our payment's id for a shop that sends another value as its
+    /// reference, if a list by time can take their place. They could find only another customer's charge.
+    fn drop_searches_by_payment(&mut self) {
+        let is_listed = self.look_ups.iter().any(|one| one.matched.is_none());
+        if is_listed && self.main.fields.reference.is_none() {
+            self.look_ups.retain(|one| {
+                one.matched != Some(Id::Payment) || one.consistency == Consistency::Strong
+            });
+        }
+    }
+
+    /// Returns the adapter for a shop that sends this column as its reference.
+    pub(super) fn with_reference(&self, column: LinkColumn) -> Option<Self> {
+        let mut adapter = self.clone();
+        adapter
+            .links
+            .set(column, self.reference_field.as_ref()?.dotted());
+        adapter.apply(&adapter.links.clone());
+        Some(adapter)
     }
 
     fn apply(&mut self, links: &Links) {
@@ -157,6 +189,9 @@ impl Adapter {
             });
             let names: Vec<String> = wrappers.map(|object| object.name.clone()).collect();
             self.used_objects.extend(names);
+            if pointer.is_within(PARENT) {
+                self.used_objects.insert(PARENT.to_owned());
+            }
             self.set_link(column.target(), Some(&pointer));
             self.links.set(column, field);
         }

@@ -1,7 +1,8 @@
 //! The kinds of objects that a provider returns, and how each is read.
 //!
 //! Most providers have one. Stripe has several for one payment: a Checkout Session or an invoice refers to a payment intent,
-//! which has charges, which have refunds and disputes.
+//! which has charges, which have refunds and disputes. A hosted checkout, such as a payment link,
+//! may have several payments.
 
 use std::collections::BTreeMap;
 
@@ -12,6 +13,8 @@ use payments::ids::ProviderRef;
 use payments::links::LinkTarget;
 
 use super::adapter::{CompoundState, NoSuchObject, Paging};
+use super::condition::Condition;
+use super::dashboard::Dashboard;
 use super::json::{Json, Pointer};
 use super::refund_list::RefundList;
 use super::template::Template;
@@ -19,6 +22,9 @@ use super::template::Template;
 /// The objects that the adapter reads for the refunds and the disputes of a charge.
 pub const REFUND: &str = "refund";
 pub const DISPUTE: &str = "dispute";
+
+/// The JSON field under which a charge has the object that it belongs to.
+pub const PARENT: &str = "parent";
 
 #[derive(Debug, Clone, Default, PartialEq, Eq)]
 pub struct ObjectKind {
@@ -39,8 +45,59 @@ pub struct ObjectKind {
     pub disputes: Option<RelatedList>,
     pub follow_up: Option<FollowUp>,
     pub refund_list: Option<RefundList>,
+    /// The ways from a checkout to its payments. The first that gives a usable response is taken.
+    pub payments: Vec<PaymentsRoute>,
+    pub parent: Option<Parent>,
+    pub dashboard: Option<Dashboard>,
     /// Each link field of the main object, with the field that holds the same value in this one.
     pub counterparts: Vec<(Pointer, Pointer)>,
+}
+
+/// One way from a checkout, such as an order or a payment link, to its payments.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct PaymentsRoute {
+    /// The condition on the checkout under which this way is taken.
+    pub when: Option<Condition>,
+    /// The request for the payments. Without it, the checkout's own response has them.
+    pub path: Option<Template>,
+    /// The checkout's field with the value to send, if it is not its id.
+    pub id: Option<Pointer>,
+    /// The condition that a usable response meets.
+    pub success: Option<Condition>,
+    pub payments: Payments,
+}
+
+/// The form in which a response has the payments of a checkout.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum Payments {
+    /// A list of main objects.
+    Whole(Pointer),
+    /// Their ids, at a pointer with `*`.
+    Ids(Pointer),
+}
+
+/// An object that a charge names, and that is read only where the charge itself is not enough.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct Parent {
+    /// The charge's field with the parent's id.
+    pub id: Pointer,
+    pub path: Template,
+    /// The list by time, which saves a request for each of many charges.
+    pub list: Option<ParentList>,
+}
+
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct ParentList {
+    pub path: Template,
+    pub items: Pointer,
+    pub paging: Paging,
+}
+
+/// The request for the whole of an entry that a follow-up lists in short.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub struct EntryRequest {
+    pub id: Pointer,
+    pub path: Template,
 }
 
 /// A second request without which a successful charge is not fully known. It returns a list.
@@ -54,6 +111,11 @@ pub struct FollowUp {
     pub refers_to: Option<Pointer>,
     pub topic: Topic,
     pub extent: Extent,
+    pub entry: Option<EntryRequest>,
+    /// The condition for a dispute that is over and has left the money with the merchant.
+    pub won: Option<Condition>,
+    /// The condition for a dispute that has returned the money to the customer.
+    pub lost: Option<Condition>,
 }
 
 impl FollowUp {
@@ -113,19 +175,34 @@ pub struct Fields {
     pub placeholder_id: Option<String>,
     /// The provider's other ids for the same charge. Reports and our database may use one of them.
     pub aliases: Vec<Pointer>,
+    /// The ids of the checkout that the charge belongs to. Other charges may have them too.
+    pub checkout: Vec<Pointer>,
+    /// The id that the provider's refund call takes.
+    pub refund_by: Option<Pointer>,
+    pub location: Option<Pointer>,
     /// Our payment's id, as it was sent to the provider.
     pub reference: Option<Pointer>,
     /// Our order's id, as it was sent to the provider.
     pub order: Option<Pointer>,
     pub provider_key: Option<Pointer>,
-    pub status: Pointer,
+    /// Only a wrapper may lack a status or an amount.
+    pub status: Option<Pointer>,
     /// The provider's decline code.
     pub reason: Option<Pointer>,
-    pub amount: Pointer,
+    pub amount: Option<Pointer>,
+    /// Parts of the price that `amount` leaves out, such as shipping.
+    pub added: Vec<Pointer>,
+    /// The amount that was asked for, where `amount` may include a fee that the customer paid.
+    pub price: Vec<Pointer>,
+    /// The provider's fee, which is the most that a customer can have paid on top of the price.
+    pub fee: Vec<Pointer>,
     pub captured: Option<Pointer>,
     /// The captured amount, in a field that also has a value while nothing is captured.
     pub paid: Option<Pointer>,
     pub refunded: Option<Pointer>,
+    /// The boolean that says that all of the captured amount was refunded.
+    pub refunded_in_full: Option<Pointer>,
+    pub captured_at: Option<Pointer>,
     pub currency: Option<Pointer>,
     /// The creation time, in Unix seconds or RFC 3339.
     pub created: Option<Pointer>,

@@ -6,13 +6,11 @@ use payments::query::Window;
 
 use super::adapter::{Adapter, Cursor, LookUp, Paging, Shape, Sorting};
 use super::json::{Json, Pointer};
+use super::object::PARENT;
 use super::read::{self, Charge};
 use super::template::encoded;
 
 const NO_LIST: &str = "the response has no list where the adapter expects one";
-
-/// The JSON field through which an item of a nested list can refer to its parent object.
-const PARENT: &str = "parent";
 
 #[derive(Debug, Default)]
 pub struct Page {
@@ -109,6 +107,7 @@ impl Page {
         let current = current.and_then(|number| number.parse::<u64>().ok());
         let count = u64::try_from(self.count).unwrap_or(u64::MAX);
         let cursor = match &paging.cursor {
+            Cursor::LastRef if paging.more.is_none() && Some(count) < paging.size => None,
             Cursor::LastRef => self.last_id.clone(),
             Cursor::At(pointer) => cursor_at(json, pointer)?.map(str::to_owned),
             Cursor::InLink(pointer) => cursor_at(json, pointer)?

@@ -1,9 +1,12 @@
 //! Reads one charge from a response. A partly readable charge is never evidence, but its ids may
 //! still show whose it is.
 
+mod money;
+mod release;
+
 use std::collections::BTreeMap;
 
-use chrono::{DateTime, FixedOffset, NaiveDateTime};
+use chrono::{DateTime, FixedOffset, NaiveDate, NaiveDateTime, NaiveTime};
 
 use payments::evidence::{
     ChargeDetails, Class, DisputeState, Mode, Observed, ObservedMoney, Refund, RefundState,
@@ -14,11 +17,12 @@ use payments::money::{Currency, Money};
 use payments::query::Query;
 use payments::time::Instant;
 
-use super::adapter::{Adapter, CompoundState, Fees, Uncaptured};
+use super::adapter::{Adapter, CompoundState};
 use super::json::{Json, Pointer};
-use super::object::{Fields, ObjectKind, ObjectRole, REFUND};
+use super::object::{Fields, ObjectKind, ObjectRole, PARENT, REFUND};
 use super::refund_list;
 use super::template::Id;
+use release::Release;
 
 /// The maximum length of an id or a status.
 const LONGEST: usize = 512;
@@ -32,7 +36,12 @@ pub struct Charge {
     pub own_id: Option<ProviderRef>,
     /// The name of that object's kind.
     pub object: String,
+    /// Those of `refs` that name its checkout, which other charges may have too.
+    checkouts: Vec<ProviderRef>,
     pub class: Class,
+    pub location: Option<String>,
+    /// Whether only its parent can show how much of it was refunded.
+    pub needs_capture_time: bool,
     pub link_fields: LinkFields,
     /// The link fields that only a wrapper has, each with the name of that wrapper's kind.
     pub wrapper_fields: BTreeMap<String, String>,
@@ -42,7 +51,7 @@ pub struct Charge {
     money: Option<Money>,
     pub created_at: Option<Instant>,
     pub updated_at: Option<Instant>,
-    /// The response, kept while the charge's follow-up request has yet to be sent.
+    /// The response, kept while further requests may be needed to complete the charge.
     pub source: Option<Json>,
     /// The complete charge, or the reason why it cannot be read. The reason names fields, never
     /// values.
@@ -53,27 +62,38 @@ pub fn charge(adapter: &Adapter, object: &ObjectKind, json: &Json) -> Charge {
     let fields = &object.fields;
     let read = |at: Option<&Pointer>| text(json, at, "").ok().flatten();
     let link_fields = link_fields(adapter, object, json);
-    let wrapper_fields = link_fields
-        .keys()
-        .filter(|_| object.role == ObjectRole::Wrapper)
-        .map(|field| (field.clone(), object.name.clone()));
+    let wrapper_fields = link_fields.keys().filter_map(|field| match object.role {
+        _ if Pointer::from_dotted(field).is_within(PARENT) && object.parent.is_some() => {
+            Some((field.clone(), PARENT.to_owned()))
+        }
+        ObjectRole::Wrapper => Some((field.clone(), object.name.clone())),
+        ObjectRole::Charge => None,
+    });
     let class = class(object, json);
+    let whole = observed(adapter, object, json);
+    let needs_capture_time = matches!(whole, Ok((_, Release::Assumed)));
+    let is_incomplete = (object.follow_up.is_some() && class == Class::Succeeded)
+        || !object.payments.is_empty()
+        || (object.parent.is_some() && (needs_capture_time || adapter.reads_parents(object)));
     Charge {
         refs: refs(fields, json),
         own_id: own_id(fields, json).ok().flatten(),
         object: object.name.clone(),
+        checkouts: ids_at(&fields.checkout, json).collect(),
         class,
-        source: (object.follow_up.is_some() && class == Class::Succeeded).then(|| json.clone()),
+        location: read(fields.location.as_ref()),
+        needs_capture_time,
+        source: is_incomplete.then(|| json.clone()),
         wrapper_fields: wrapper_fields.collect(),
         link_fields,
         provider_key: read(fields.provider_key.as_ref())
             .map(|stored| adapter.key_encoding.read(stored)),
         reference: read(fields.reference.as_ref()).map(PaymentId::new),
         order: read(fields.order.as_ref()).map(OrderId::new),
-        money: asked_for(adapter, fields, json).ok(),
+        money: money::asked_for(adapter, fields, json).ok(),
         created_at: instant_at(adapter, json, fields.created.as_ref()),
         updated_at: instant_at(adapter, json, fields.updated.as_ref()),
-        whole: observed(adapter, object, json),
+        whole: whole.map(|(whole, _)| whole),
     }
 }
 
@@ -85,33 +105,38 @@ fn own_id(fields: &Fields, json: &Json) -> Result<Option<ProviderRef>, String> {
     })
 }
 
-fn state<'o>(object: &'o ObjectKind, json: &Json) -> Option<&'o CompoundState> {
+pub fn state<'o>(object: &'o ObjectKind, json: &Json) -> Option<&'o CompoundState> {
     object.states.iter().find(|state| state.when.holds(json))
 }
 
 fn class(object: &ObjectKind, json: &Json) -> Class {
     let state = state(object, json);
     let by_word = || {
-        let word = text(json, Some(&object.fields.status), "").ok()??;
+        let word = text(json, object.fields.status.as_ref(), "").ok()??;
         object.words.get(&word).copied()
     };
     let class = state.map(|state| state.class).or_else(by_word);
     class.unwrap_or(Class::Unrecognised)
 }
 
-fn observed(adapter: &Adapter, object: &ObjectKind, json: &Json) -> Result<Observed, String> {
+fn observed(
+    adapter: &Adapter,
+    object: &ObjectKind,
+    json: &Json,
+) -> Result<(Observed, Release), String> {
     let fields = &object.fields;
     own_id(fields, json)?.ok_or("the response has a charge without its id")?;
     let mut refs = refs(fields, json).into_iter();
     let provider_ref = refs
         .next()
         .ok_or("the response has a charge without its id")?;
-    let raw = text(json, Some(&fields.status), "status")?.unwrap_or_default();
+    let raw = text(json, fields.status.as_ref(), "status")?.unwrap_or_default();
     let label = state(object, json).and_then(|state| state.label.clone());
     let raw = label.unwrap_or(raw);
     let mut class = class(object, json);
-    let mut money = money(adapter, fields, json, class)?;
+    let mut money = money::read(adapter, object, json, class)?;
     let mut refunds = refunds(adapter, fields, json, &money);
+    let release = release::subtract(adapter, object, json, &mut money, &mut refunds);
     if let Some(list) = &object.refund_list {
         refunds = list.read(json, &adapter.counting, &Currency::new(&money.currency))?;
         money.refunded = money.refunded.max(Some(refund_list::total(&refunds)));
@@ -127,7 +152,17 @@ fn observed(adapter: &Adapter, object: &ObjectKind, json: &Json) -> Result<Obser
         .clone()
         .filter(|_| class == Class::Failed)
         .unwrap_or(raw);
-    Ok(Observed {
+    let created_at = instant_at(adapter, json, fields.created.as_ref());
+    let mode = fields
+        .live
+        .as_ref()
+        .map_or(adapter.mode, |at| mode(json.at(at)?));
+    let by_life = || Some(adapter.hold_life?.after(created_at?));
+    let hold_expires_at = instant_at(adapter, json, fields.hold_expires.as_ref())
+        .or_else(|| by_life().filter(|_| class == Class::Authorised));
+    let dashboard = object.dashboard.as_ref();
+    let dashboard = dashboard.and_then(|one| one.link(&provider_ref, json, mode));
+    let whole = Observed {
         provider_ref,
         aliases: refs.collect(),
         reference: text(json, fields.reference.as_ref(), "reference")?.map(PaymentId::new),
@@ -136,24 +171,25 @@ fn observed(adapter: &Adapter, object: &ObjectKind, json: &Json) -> Result<Obser
             .map(|stored| adapter.key_encoding.read(stored)),
         class: unless_refunded(class, &money),
         raw,
-        created_at: instant_at(adapter, json, fields.created.as_ref()),
-        mode: fields
-            .live
-            .as_ref()
-            .map_or(adapter.mode, |at| mode(json.at(at)?)),
+        created_at,
+        mode,
         details: ChargeDetails {
             customer: optional(&fields.customer),
             card: optional(&fields.card),
             paid_at: instant_at(adapter, json, fields.paid_at.as_ref()),
-            hold_expires_at: instant_at(adapter, json, fields.hold_expires.as_ref())
-                .filter(|_| !class.moved_money()),
+            hold_expires_at: hold_expires_at.filter(|_| !class.moved_money()),
             declined_because: reason.filter(|_| matches!(class, Class::Open | Class::Failed)),
             refunds,
             dispute: (class == Class::Disputed).then_some(DisputeState::Open),
+            caveats: release.caveat().into_iter().collect(),
+            refund_by: optional(&fields.refund_by).map(ProviderRef::new),
+            dashboard,
+            checkouts: ids_at(&fields.checkout, json).collect(),
             ..ChargeDetails::default()
         },
         money,
-    })
+    };
+    Ok((whole, release))
 }
 
 /// Many providers keep the status of a paid charge when all of it was refunded.
@@ -175,11 +211,18 @@ fn refs(fields: &Fields, json: &Json) -> Vec<ProviderRef> {
         text(json, Some(at), "").unwrap_or_else(|_| expanded())
     });
     let main = main.filter(|id| Some(id) != fields.placeholder_id.as_ref());
-    let aliases = fields.aliases.iter().flat_map(|at| json.all(at));
-    let aliases = aliases.filter_map(|value| text(value, Some(&Pointer::default()), "").ok()?);
     let mut refs = Vec::new();
-    add_new(&mut refs, main.chain(aliases).map(ProviderRef::new));
+    add_new(&mut refs, main.map(ProviderRef::new));
+    add_new(&mut refs, ids_at(&fields.aliases, json));
+    add_new(&mut refs, ids_at(&fields.checkout, json));
     refs
+}
+
+/// Every id at these pointers, in which `*` stands for each item of a list.
+pub fn ids_at(pointers: &[Pointer], json: &Json) -> impl Iterator<Item = ProviderRef> {
+    let values = pointers.iter().flat_map(|at| json.all(at));
+    let ids = values.filter_map(|value| text(value, Some(&Pointer::default()), "").ok()?);
+    ids.map(ProviderRef::new)
 }
 
 fn add_new(known: &mut Vec<ProviderRef>, more: impl IntoIterator<Item = ProviderRef>) {
@@ -192,7 +235,11 @@ fn add_new(known: &mut Vec<ProviderRef>, more: impl IntoIterator<Item = Provider
 
 fn link_fields(adapter: &Adapter, object: &ObjectKind, json: &Json) -> LinkFields {
     let mut fields = LinkFields::new();
-    for at in adapter.link_fields.iter().chain(&adapter.wrapper_fields) {
+    // A team may declare a link through a field that the adapter does not expect.
+    let declared = adapter.links.iter();
+    let declared: Vec<Pointer> = declared.map(|(_, at)| Pointer::from_dotted(at)).collect();
+    let expected = adapter.link_fields.iter().chain(&adapter.wrapper_fields);
+    for at in expected.chain(&declared) {
         let mut add = |name: String, value: &Json| {
             if let Ok(Some(value)) = text(value, Some(&Pointer::default()), "") {
                 fields.insert(name, value);
@@ -222,8 +269,8 @@ fn refunds(adapter: &Adapter, fields: &Fields, json: &Json, money: &ObservedMone
             .ok()
             .flatten()
             .map(ProviderRef::new),
-        amount: item
-            .at(&object.fields.amount)
+        amount: (object.fields.amount.as_ref())
+            .and_then(|at| item.at(at))
             .and_then(|amount| adapter.counting.minor(amount, &currency).ok()),
         state: match class(object, item) {
             Class::Succeeded => RefundState::Succeeded,
@@ -262,76 +309,18 @@ fn text(json: &Json, at: Option<&Pointer>, field: &str) -> Result<Option<String>
     }
 }
 
-fn asked_for(adapter: &Adapter, fields: &Fields, json: &Json) -> Result<Money, String> {
-    let code = text(json, fields.currency.as_ref(), "currency")?
-        .or_else(|| {
-            adapter
-                .currency
-                .clone()
-                .filter(|_| fields.currency.is_none())
-        })
-        .ok_or("the response has a charge without its currency")?;
-    let with_fees = fields
-        .paid
-        .as_ref()
-        .filter(|_| adapter.fees == Fees::InCaptured);
-    let value = json
-        .at(&fields.amount)
-        // Without fees, a provider may leave out the amount that it was asked for.
-        .or_else(|| json.at(with_fees?))
-        .ok_or("the response has a charge without its amount")?;
-    Ok(Money::new(
-        adapter.counting.minor(value, &Currency::new(&code))?,
-        code,
-    ))
-}
-
-fn money(
-    adapter: &Adapter,
-    fields: &Fields,
-    json: &Json,
-    class: Class,
-) -> Result<ObservedMoney, String> {
-    let Money {
-        minor: amount,
-        currency,
-    } = asked_for(adapter, fields, json)?;
-    let part = |at: Option<&Pointer>| match at.and_then(|at| json.at(at)) {
-        None => Ok(None),
-        // Some providers only say whether all of it was captured.
-        Some(Json::Truth(all)) => Ok(Some(if *all { amount } else { 0 })),
-        Some(value) => adapter.counting.minor(value, &currency).map(Some),
-    };
-    let paid = fields.paid.as_ref().filter(|_| class.moved_money());
-    let (mut captured, mut refunded) = (
-        part(fields.captured.as_ref().or(paid))?,
-        part(fields.refunded.as_ref())?,
-    );
-    if adapter.fees == Fees::InCaptured {
-        captured = captured.map(|taken| taken.min(amount));
-    }
-    if let (Uncaptured::CountsAsRefunded, Some(taken), Some(back)) =
-        (adapter.uncaptured, captured, refunded)
-    {
-        let never_taken = amount.saturating_sub(taken);
-        refunded = Some(if back >= never_taken {
-            back.saturating_sub(never_taken)
-        } else {
-            back
-        });
-    }
-    Ok(ObservedMoney {
-        amount,
-        captured,
-        refunded,
-        currency: currency.code().to_owned(),
-    })
-}
-
 fn instant_at(adapter: &Adapter, json: &Json, at: Option<&Pointer>) -> Option<Instant> {
-    match json.at(at?)? {
+    instant(json.at(at?)?, adapter.utc_offset)
+}
+
+/// Reads Unix seconds or a written time. A date alone stands for the start of that day in UTC.
+pub fn instant(value: &Json, offset: Option<FixedOffset>) -> Option<Instant> {
+    match value {
         Json::Number(text) => DateTime::from_timestamp(text.parse().ok()?, 0),
-        Json::Text(text) => parse_time(text, adapter.utc_offset),
+        Json::Text(text) => parse_time(text, offset).or_else(|| {
+            let day: NaiveDate = text.parse().ok()?;
+            Some(day.and_time(NaiveTime::MIN).and_utc())
+        }),
         Json::Null | Json::Truth(_) | Json::List(_) | Json::Object(_) => None,
     }
 }
@@ -373,6 +362,7 @@ impl Charge {
     /// Adds the ids of another object of the same payment, and the links that this one lacks.
     pub fn joined_with(mut self, other: &Self) -> Self {
         add_new(&mut self.refs, other.refs.iter().cloned());
+        add_new(&mut self.checkouts, other.checkouts.iter().cloned());
         self.provider_key = self.provider_key.or_else(|| other.provider_key.clone());
         self.reference = self.reference.or_else(|| other.reference.clone());
         self.order = self.order.or_else(|| other.order.clone());
@@ -389,8 +379,39 @@ impl Charge {
             whole.provider_key.clone_from(&self.provider_key);
             whole.reference.clone_from(&self.reference);
             whole.order.clone_from(&self.order);
+            whole.details.checkouts.clone_from(&self.checkouts);
+            if let Ok(known) = &other.whole {
+                let (own, known) = (&mut whole.details, &known.details);
+                own.refund_by = known.refund_by.clone().or(own.refund_by.take());
+                own.dashboard = own.dashboard.take().or_else(|| known.dashboard.clone());
+            }
         }
         self
+    }
+
+    /// Makes this charge one of the payments of a checkout.
+    pub fn within(mut self, checkout: &Self) -> Self {
+        add_new(&mut self.checkouts, checkout.own_id.clone());
+        self.joined_with(checkout)
+    }
+
+    pub fn checkouts(&self) -> &[ProviderRef] {
+        &self.checkouts
+    }
+
+    /// Removes the ids of its checkout, so that a row which stores one of them is not tied to it.
+    pub fn leave_checkout(&mut self) {
+        let checkouts = std::mem::take(&mut self.checkouts);
+        self.refs.retain(|id| !checkouts.contains(id));
+        if let Ok(whole) = &mut self.whole {
+            whole.aliases.retain(|id| !checkouts.contains(id));
+            whole.details.checkouts.clear();
+        }
+    }
+
+    /// Whether it is for another amount or currency than the payment that is asked about.
+    pub fn differs_in_amount(&self, query: &Query) -> bool {
+        both(query.money.as_ref(), self.money.as_ref()) == Some(false)
     }
 
     /// Keeps a declined attempt under its own id, apart from the payment intent that it belongs to.
@@ -405,7 +426,7 @@ impl Charge {
         self
     }
 
-    /// Records how the dispute of a disputed charge ended.
+    /// Records the state of its dispute.
     pub fn close_dispute(&mut self, result: DisputeState) {
         let Ok(whole) = &mut self.whole else { return };
         let mut refunds = whole.details.refunds.iter();
@@ -436,10 +457,7 @@ impl Charge {
         }
         match matched {
             Some(id) => self.carries(query, id).is_none(),
-            None => {
-                !self.names_another_payment(query)
-                    && both(query.money.as_ref(), self.money.as_ref()) != Some(false)
-            }
+            None => !self.names_another_payment(query) && !self.differs_in_amount(query),
         }
     }
 

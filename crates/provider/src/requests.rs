@@ -3,6 +3,7 @@
 use super::adapter::Adapter;
 use super::auth::Scheme;
 use super::fixed::StatusQuery;
+use super::template::Template;
 
 impl Adapter {
     /// Returns the method and the path of each request once. A list may also get its paging parameter.
@@ -24,8 +25,17 @@ impl Adapter {
         let objects = std::iter::once(&self.main).chain(&self.objects);
         let of_objects = objects.flat_map(|object| {
             let related = object.of_charge.iter().chain(&object.disputes);
-            let follow_up = object.follow_up.iter().map(|one| &one.path);
-            related.map(|list| &list.path).chain(follow_up)
+            let mut paths: Vec<&Template> = related.map(|list| &list.path).collect();
+            if let Some(follow_up) = &object.follow_up {
+                paths.push(&follow_up.path);
+                paths.extend(follow_up.entry.iter().map(|entry| &entry.path));
+            }
+            if let Some(parent) = &object.parent {
+                paths.push(&parent.path);
+                paths.extend(parent.list.iter().map(|list| &list.path));
+            }
+            paths.extend(object.payments.iter().flat_map(|route| &route.path));
+            paths
         });
         let events = self.events.iter().map(|events| &events.path);
         for path in (lists.map(|one| &one.path)).chain(of_objects).chain(events) {

@@ -66,18 +66,21 @@ pub enum Values {
     Plain,
     /// Only digits. The provider's ids of this kind are numbers.
     Digits,
+    /// Only hexadecimal digits and hyphens, as in a UUID.
+    Hex,
     /// Only what a signed status query accepts.
     Signed,
 }
 
 impl Values {
-    fn accept(self, value: &str) -> bool {
+    pub fn accept(self, value: &str) -> bool {
         match self {
             Self::Any => true,
             Self::Plain => value
                 .chars()
                 .all(|c| c.is_ascii_alphanumeric() || "-_.:/@+=~".contains(c)),
             Self::Digits => value.bytes().all(|byte| byte.is_ascii_digit()),
+            Self::Hex => value.bytes().all(|b| b.is_ascii_hexdigit() || b == b'-'),
             Self::Signed => PlainId::new(value).is_some(),
         }
     }

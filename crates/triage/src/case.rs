@@ -322,6 +322,12 @@ pub struct Charge {
     pub caveats: Vec<String>,
     #[serde(skip_serializing_if = "RefundVisibility::is_shown")]
     pub refund_visibility: RefundVisibility,
+    /// The id that the provider's refund call takes, where that is not the main id.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub refund_by: Option<ProviderRef>,
+    /// Its address in the provider's dashboard.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub dashboard: Option<String>,
 }
 
 impl Charge {
@@ -419,6 +425,9 @@ pub struct RecordStep {
     /// A stored provider id that the provider does not know.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub unknown_id: Option<ProviderRef>,
+    /// The reason why it does not know that id, if there is another one than a wrong key or account.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub unknown_id_because: Option<String>,
     /// The reason why the latest look-up failed, wholly or in part.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub unanswered: Option<String>,
@@ -464,6 +473,16 @@ impl PaymentRow {
 }
 
 impl Case {
+    /// Returns the links to its charges in the provider's dashboard, first those that moved money.
+    pub fn dashboard_links(&self) -> Vec<&str> {
+        let mut charges: Vec<&Charge> = self.charges.iter().flatten().collect();
+        charges.sort_by_key(|charge| !charge.class.is_some_and(Class::moved_money));
+        let links = charges
+            .into_iter()
+            .map(|charge| charge.dashboard.as_deref());
+        links.flatten().collect()
+    }
+
     /// The keys of its payments and records, each once.
     pub fn keys(&self) -> BTreeSet<RecordId> {
         let payments = self

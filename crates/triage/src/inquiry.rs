@@ -19,7 +19,9 @@ use crate::verdict::{Next, Triage, Verdict, judge};
 use payments::application::Instruction;
 use payments::calibration::Calibration;
 use payments::evidence::reported::{ReportLine, ReportedChange, says};
-use payments::evidence::{Absence, ChargeOwner, Class, Evidence, LookupOutcome, Observed};
+use payments::evidence::{
+    Absence, ChargeOwner, Class, Evidence, LookupOutcome, Observed, UnknownId,
+};
 use payments::ids::{ProviderName, ProviderRef, RecordId};
 use payments::policy::{Context, ProviderTerms};
 use payments::record::{RecordDetail, RecordStatus};
@@ -197,6 +199,9 @@ fn step(case: &Case, key: &KeyFile<'_>, context: &Context, now: Instant) -> Reco
         scope: Some(key.id.scope.clone()),
         key: Some(key.id.key.clone()),
         unknown_id: unknown_id(key),
+        unknown_id_because: latest_answer(key)
+            .and_then(Evidence::unknown_id)
+            .map(UnknownId::into_reason),
         unanswered: key
             .evidence
             .iter()

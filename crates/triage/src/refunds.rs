@@ -115,8 +115,10 @@ fn rows(case: &Case, answer: &OrderAnswer) -> Result<Vec<Refund>, LeftOut> {
 /// share.
 fn provider(case: &Case, charge: &ProviderRef) -> Option<ProviderName> {
     let payments = || case.payments.iter().flatten();
+    let known = case.charges.iter().flatten().find(|one| one.is(charge));
+    let is_its_id = |id: &ProviderRef| id == charge || known.is_some_and(|one| one.is(id));
     let own = payments()
-        .find(|row| row.provider_ref.as_ref() == Some(charge))
+        .find(|row| row.provider_ref.as_ref().is_some_and(is_its_id))
         .and_then(|row| row.provider.clone());
     own.or_else(|| {
         let mut all = payments().filter_map(|row| row.provider.as_ref());

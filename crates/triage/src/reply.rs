@@ -218,6 +218,9 @@ pub fn engineering(case: &Case, triage: &Triage, link: &str, now: Instant) -> St
     for charge in triage.to_refund() {
         line(format!("Refund {}.", charge.sentence()));
     }
+    for address in case.dashboard_links() {
+        line(format!("Dashboard: {address}"));
+    }
     for message in &triage.because {
         line(format!("- {message}"));
     }

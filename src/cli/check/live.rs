@@ -105,6 +105,7 @@ fn finding_json(finding: &Finding) -> Value {
         "money": finding.money.as_ref().map(|money| json!({ "currency": money.currency, "minor": money.minor })),
         "at": finding.at,
         "what": finding.detail,
+        "dashboard": finding.dashboard,
     })
 }
 

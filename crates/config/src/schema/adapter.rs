@@ -49,7 +49,7 @@ pub(super) fn keys() -> Vec<Key> {
         key(
             "currency",
             Text,
-            "The currency of all charges, for a provider whose responses name none.",
+            "The currency of a charge whose response names none.",
         ),
         key(
             "utc_offset",
@@ -60,7 +60,7 @@ pub(super) fn keys() -> Vec<Key> {
             "fees",
             Shape::choice(&["separate", "in_captured"]),
             "With `in_captured`, what the captured amount has above `fields.amount` is a fee that \
-             the customer paid.",
+             the customer paid, up to `fields.fee`.",
         )
         .default("separate"),
         key(
@@ -88,6 +88,18 @@ pub(super) fn keys() -> Vec<Key> {
              payment even if no look-up is complete.",
         )
         .default_is("a decline needs a complete look-up"),
+        key(
+            "hold_life",
+            Duration,
+            "How long after its creation an authorisation hold lapses, for a provider whose \
+             responses have no `fields.hold_expires`.",
+        ),
+        key(
+            "other_ids",
+            Shape::map("PREFIX", Text),
+            "The kinds of id that a shop may store and that cannot be looked up, such as \
+             `sub_ = \"a subscription\"`. Answers then name the kind.",
+        ),
         key(
             "escalate_after",
             Duration,
@@ -142,6 +154,12 @@ pub(super) fn keys() -> Vec<Key> {
             Pointers,
             "Fields like those of `link_fields` that only a wrapper object has.",
         ),
+        key(
+            "prefixes",
+            Texts,
+            "The prefixes of the main object's ids. A stored id of another form that the provider \
+             does not know is reported as such, and the key is not blamed.",
+        ),
         key("auth", Table(auth()), "How requests are authenticated.")
             .default_is("no authentication"),
         key(
@@ -151,7 +169,7 @@ pub(super) fn keys() -> Vec<Key> {
              secret or change the method.",
         ),
     ];
-    keys.extend(object());
+    keys.extend(object(Key::required));
     keys.extend([
         key(
             "not_found",
@@ -277,6 +295,12 @@ fn limits() -> Vec<Key> {
             "A sentence that is added when nothing is found.",
         ),
         key(
+            "unknown_id",
+            Text,
+            "A sentence that is added when the provider does not know a stored id. Set it if the \
+             provider does not show a checkout that nobody has paid.",
+        ),
+        key(
             "refunds",
             Shape::choice(&["shown", "hidden"]),
             "With `hidden`, a refunded charge looks paid. An unrecorded or double charge then has \
@@ -327,6 +351,99 @@ fn follow_up() -> Vec<Key> {
             OneOrMore(not_found()),
             "With `paging`, the responses that stand for an empty list.",
         ),
+        key(
+            "entry",
+            Table(entry()),
+            "The request for the whole of each item, if the list has them in short.",
+        ),
+        key(
+            "won",
+            Shape::map("POINTER", Scalars),
+            "The condition, as in `[[state]]`, for a dispute that is over and has left you the \
+             money. A charge whose disputes are all won counts as paid.",
+        ),
+        key(
+            "lost",
+            Shape::map("POINTER", Scalars),
+            "The condition for a dispute that has returned the money. With `won` or `lost`, any \
+             other dispute counts as open.",
+        ),
+    ]
+}
+
+fn entry() -> Vec<Key> {
+    vec![
+        key("id", Pointer, "The id of an item.").required(),
+        key("path", Text, "The path, with `{provider_ref}` for that id.").required(),
+    ]
+}
+
+fn payments() -> Vec<Key> {
+    vec![
+        key(
+            "path",
+            Text,
+            "The path and query, with `{provider_ref}` for the checkout's id. Only the first page \
+             is read, so it must hold 30 items.",
+        )
+        .default_is("the checkout's own response"),
+        key(
+            "id",
+            Pointer,
+            "The checkout's field that is sent in place of its id. Payments that are older than \
+             the checkout are left out.",
+        ),
+        key(
+            "items",
+            Pointer,
+            "The list of the payments, as main objects.",
+        ),
+        key(
+            "ids",
+            Pointer,
+            "The ids of the payments, with `*` for each item of a list. Give this or `items`.",
+        ),
+        key(
+            "when",
+            Shape::map("POINTER", Scalars),
+            "The condition on the checkout, as in `[[state]]`, under which this way is taken.",
+        ),
+        key(
+            "success",
+            Shape::map("POINTER", Scalars),
+            "The condition that a usable response meets.",
+        ),
+    ]
+}
+
+fn parent() -> Vec<Key> {
+    vec![
+        key("id", Pointer, "The charge's field with the parent's id.").required(),
+        key(
+            "path",
+            Text,
+            "The path, with `{provider_ref}` for that id. The response must repeat it in `id`.",
+        )
+        .required(),
+        key(
+            "list",
+            Table(parent_list()),
+            "The list of the parents by time, which saves live reconciliation a request for each \
+             charge.",
+        ),
+    ]
+}
+
+fn parent_list() -> Vec<Key> {
+    vec![
+        key(
+            "path",
+            Text,
+            "The path and query, with `{from}` and `{to}`.",
+        )
+        .required(),
+        key("items", Pointer, "The list in the response.").required(),
+        key("paging", Table(paging()), "How the next page is requested.").required(),
     ]
 }
 
@@ -356,12 +473,13 @@ fn refund_list() -> Vec<Key> {
     ]
 }
 
-/// The keys that the main object, at the top of the file, shares with `[objects.NAME]`.
-fn object() -> Vec<Key> {
+/// The keys that the main object, at the top of the file, shares with `[objects.NAME]`. `unless_wrapper`
+/// marks the fields that only a wrapper may lack.
+fn object(unless_wrapper: fn(Key) -> Key) -> Vec<Key> {
     vec![
         key(
             "fields",
-            Table(fields()),
+            Table(fields(unless_wrapper)),
             "The position of each value in the object.",
         )
         .required(),
@@ -394,6 +512,19 @@ fn object() -> Vec<Key> {
             Table(refund_list()),
             "The refunds to add up, for a provider that reports no total.",
         ),
+        key(
+            "parent",
+            Table(parent()),
+            "An object that the charge names, such as its order. Fields find it at `/parent`. It \
+             is read only where a price, a link or the time of a capture depends on it.",
+        ),
+        key(
+            "dashboard",
+            Text,
+            "The address of the object in the provider's dashboard, with `{provider_ref}` for the \
+             charge's id or a `{/pointer}` for another field.",
+        ),
+        key("test_dashboard", Text, "That address in test mode.").default_is("`dashboard`"),
     ]
 }
 
@@ -418,12 +549,19 @@ fn named_object() -> Vec<Key> {
             Table(related_list()),
             "The request that lists the objects of this kind that refer to a given charge.",
         ),
+        key(
+            "payments",
+            OneOrMore(payments()),
+            "The way from a wrapper, such as an order or a payment link, to its payments. Of \
+             several ways, the first that gives a usable response is taken. A wrapper that a \
+             `[[state]]` calls `unrecognised` is not followed.",
+        ),
     ];
-    keys.extend(object());
+    keys.extend(object(|key| key));
     keys
 }
 
-fn fields() -> Vec<Key> {
+fn fields(unless_wrapper: fn(Key) -> Key) -> Vec<Key> {
     vec![
         key("ref", Pointer, "The object's own id.").required(),
         key(
@@ -437,8 +575,50 @@ fn fields() -> Vec<Key> {
             Pointers,
             "Other ids of the same charge, which reports or your database may use.",
         ),
-        key("status", Pointer, "The status.").required(),
-        key("amount", Pointer, "The amount.").required(),
+        key(
+            "checkout",
+            Pointers,
+            "The ids of the checkout that the charge belongs to, which your database may store. \
+             Unlike an alias, several attempts may share them.",
+        ),
+        key(
+            "refund_by",
+            Pointer,
+            "The id that the provider's refund call takes. Refund sheets name it.",
+        )
+        .default_is("the charge's id"),
+        key(
+            "location",
+            Pointer,
+            "The location at which the charge was taken; see `location_parameter`.",
+        ),
+        unless_wrapper(key(
+            "status",
+            Pointer,
+            "The status. Only a wrapper may lack it.",
+        )),
+        unless_wrapper(key(
+            "amount",
+            Pointer,
+            "The amount. Only a wrapper may lack it.",
+        )),
+        key(
+            "added",
+            Pointers,
+            "Parts of the price that `amount` leaves out, such as shipping.",
+        ),
+        key(
+            "price",
+            Pointers,
+            "The amount that you asked for, where `amount` may include a fee that the customer \
+             paid. The first pointer that has a value is used.",
+        ),
+        key(
+            "fee",
+            Pointers,
+            "The provider's fee. A charge that took more than the price and this fee is escalated.",
+        )
+        .default_is("a fifth of the price"),
         key("currency", Pointer, "The currency code.").default_is("the top-level `currency`"),
         key(
             "placeholder_id",
@@ -469,6 +649,18 @@ fn fields() -> Vec<Key> {
              counts only for a charge that took money.",
         ),
         key("refunded", Pointer, "The refunded amount."),
+        key(
+            "refunded_in_full",
+            Pointer,
+            "With `counts_as_refunded`, the boolean that says that all of the captured amount was \
+             refunded.",
+        ),
+        key(
+            "captured_at",
+            Pointer,
+            "With `counts_as_refunded`, the time of the capture. A refund of the uncaptured amount \
+             at that time is the release of the hold.",
+        ),
         key(
             "created",
             Pointer,
@@ -670,7 +862,18 @@ fn look_up() -> Vec<Key> {
         key(
             "longest_period",
             Duration,
-            "The longest period that live reconciliation may ask for in one request.",
+            "The longest period that one request may name. A longer one is read in parts.",
+        ),
+        key(
+            "location_parameter",
+            Text,
+            "The query parameter of a list by time that covers one location. The list is read for \
+             each `fields.location` of your paid payments.",
+        ),
+        key(
+            "headers",
+            Shape::map("HEADER", Text),
+            "HTTP headers for this request only.",
         ),
         key(
             "consistency",
@@ -695,9 +898,10 @@ fn look_up() -> Vec<Key> {
         .default("always"),
         key(
             "values",
-            Shape::choice(&["any", "plain", "digits"]),
+            Shape::choice(&["any", "plain", "digits", "hex"]),
             "With `plain`, ids with special characters are not sent. Use it where an id \
-             becomes part of a search expression. With `digits`, only numbers are sent.",
+             becomes part of a search expression. With `digits`, only numbers are sent, and with \
+             `hex` only hexadecimal digits and hyphens.",
         )
         .default("any"),
         key(
@@ -705,7 +909,8 @@ fn look_up() -> Vec<Key> {
             Boolean,
             "Marks a `search` list by key or order whose filter the provider may not have. \
              A response that rejects or ignores the filter is discarded. In `[[changes]]`, \
-             such a list is reported as not covered.",
+             such a list is reported as not covered. A look-up of another `object` by an id may be \
+             optional too, for a key that may lack the right to it.",
         )
         .default(false),
         key(

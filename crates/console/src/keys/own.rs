@@ -2,7 +2,7 @@
 //! in a dialog.
 
 use super::key::{Chord, Key, every_key};
-use super::keymap::{KEYMAP, Scope};
+use super::keymap::{AppCommand, Command, KEYMAP, Scope};
 
 /// The commands that can have a custom key, each with its built-in key.
 #[rustfmt::skip]
@@ -54,7 +54,9 @@ impl OwnKey {
         )?;
         let mut bindings = KEYMAP
             .iter()
-            .filter(|binding| BROWSING.contains(&binding.scope));
+            .filter(|binding| BROWSING.contains(&binding.scope))
+            // Configurations of 0.2.0 may use this key, and then keep it.
+            .filter(|binding| binding.command != Command::App(AppCommand::CopyLink));
         let taken = bindings
             .find(|binding| binding.chords.contains(&chord))
             .map(|binding| binding.says);

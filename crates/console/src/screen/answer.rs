@@ -159,6 +159,13 @@ impl AnswerScreenState {
         ))
     }
 
+    pub fn dashboard_links(&self) -> Vec<&str> {
+        let answered = self.answered.as_ref().filter(|_| self.others.is_none());
+        answered
+            .map(|one| one.case.dashboard_links())
+            .unwrap_or_default()
+    }
+
     pub fn on_command(
         &mut self,
         world: &World,

@@ -24,7 +24,7 @@ use crate::world::World;
 use guard::acknowledgement::Subject;
 use monitor::snapshot::Snapshot;
 use payments::ids::RecordId;
-use payments::live::is_live_rule;
+use payments::live::{Finding, is_live_rule};
 use payments::rule::{Breach, Reach, RuleReport, RuleState, Severity};
 use payments::time::{Now, age, format_duration, since};
 
@@ -79,10 +79,7 @@ impl Screen for RulesScreenState {
     fn finding(&self, world: &World) -> Option<Subject> {
         let report = report(world, self)?;
         let breach = report.breaches().get(self.row?)?;
-        let mut findings = world.snapshot()?.live.iter().flat_map(|one| &one.findings);
-        findings
-            .find(|one| one.kind.rule() == report.rule.id && one.breach() == *breach)
-            .map(Subject::from)
+        finding_of(world, report, breach).map(Subject::from)
     }
 
     fn focus(&mut self, _: &World, focus: Focus) {
@@ -466,7 +463,19 @@ fn breaches(
                         .collect(),
                 )
             };
+            let chosen = selected.and_then(|row| breaches.get(row));
+            let finding = chosen.and_then(|breach| finding_of(world, report, breach));
+            let link = finding.and_then(|one| one.dashboard.as_deref());
+            let link = crate::dashboard::lines(link.as_slice());
+            let (head, area) = top(area, u16::from(!link.is_empty()));
+            canvas.lines(head, &link);
             rows::draw(canvas, area, ROW_COLUMNS, (breaches, selected), row);
         }
     }
+}
+
+/// Returns the finding of live reconciliation that a violation stands for.
+fn finding_of<'w>(world: &'w World, report: &RuleReport, breach: &Breach) -> Option<&'w Finding> {
+    let mut findings = world.snapshot()?.live.iter().flat_map(|one| &one.findings);
+    findings.find(|one| one.kind.rule() == report.rule.id && one.breach() == *breach)
 }

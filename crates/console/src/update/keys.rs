@@ -249,6 +249,7 @@ fn app(model: &mut Model, asked: AppCommand, now: Now) -> Out {
             || Out::info("There is nothing to copy yet.", now),
             |text| Effect::Copy(text).into(),
         ),
+        AppCommand::CopyLink => copy_link(model, now),
         AppCommand::Sql => {
             let (title, queries): (_, &[&str]) =
                 match (&model.place, model.screens.get(model.place.screen())) {
@@ -295,6 +296,18 @@ fn actions(model: &mut Model, now: Now) -> Out {
         (None, Some(id)) => Open::Menu(id).into(),
         (None, None) => Out::info("Select a record first. Tabs 2 and 3 list the records.", now),
     }
+}
+
+fn copy_link(model: &Model, now: Now) -> Out {
+    let of_record = |id| crate::dashboard::of_record(&model.world, &id);
+    let links = match &model.place {
+        Place::Ticket(..) => model.screens.answer.dashboard_links(),
+        Place::Record(..) | Place::Screen(_) => model.target().map(of_record).unwrap_or_default(),
+    };
+    let none = "There is no link to copy. A charge gets one when it is looked up, if its adapter has \
+        a `dashboard` address.";
+    crate::dashboard::copied(&links)
+        .map_or_else(|| Out::info(none, now), |text| Effect::Copy(text).into())
 }
 
 /// Returns the text that `y` copies: that of the page or row, or else the Overview's summary.

@@ -16,7 +16,7 @@ use crate::spelling::{Spelling, same_order};
 use crate::time::{Instant, Seconds};
 
 /// The number of paid rows to look up.
-const SAMPLES: usize = 5;
+pub const SAMPLES: usize = 5;
 
 /// The margin by which a charge may fall outside its row's time range and still be listed by time.
 const CLOCK_MARGIN: Seconds = Seconds(300);
@@ -46,6 +46,8 @@ pub struct Inspected {
     pub wrapper_fields: BTreeMap<String, String>,
     /// The kind of object that the id named, unless it is the adapter's main one.
     pub object: Option<String>,
+    /// The location at which it was taken, for a provider that lists each location apart.
+    pub location: Option<String>,
 }
 
 /// The result of looking up one paid row.
@@ -56,6 +58,10 @@ pub enum Answer {
     FoundOnlyByStoredId(Box<Inspected>),
     /// The row stores no id, and an ordinary look-up found a charge.
     FoundWithoutId,
+    /// Our reference finds a charge, but one with another id and amount than the row's.
+    AnotherCharge,
+    /// The stored id is of a kind that cannot be asked about, as the text explains.
+    OtherKindOfId(String),
     Missing,
     Unanswered(String),
 }
@@ -87,6 +93,7 @@ pub struct Subject {
 }
 
 /// Chooses the rows to ask about from the newest paid ones. Rows with a stored id are preferred, and each order counts once.
+/// The first [`SAMPLES`] are looked up, and the others may show further locations.
 pub fn choose(mut rows: Vec<PaidRow>) -> Vec<PaidRow> {
     // Nobody is charged for a free order.
     rows.retain(|row| row.money.as_ref().is_none_or(|money| money.minor > 0));
@@ -99,7 +106,6 @@ pub fn choose(mut rows: Vec<PaidRow>) -> Vec<PaidRow> {
         row.order.clone().is_none_or(|order| orders.insert(order))
             && row.provider_ref.clone().is_none_or(|id| refs.insert(id))
     });
-    rows.truncate(SAMPLES);
     rows
 }
 
@@ -157,8 +163,16 @@ impl<'r> Probe<'r> {
     fn inspected(&self) -> Option<(&'r PaidRow, &Inspected)> {
         match &self.answer {
             Answer::Found(found) | Answer::FoundOnlyByStoredId(found) => Some((self.row, found)),
-            Answer::FoundWithoutId | Answer::Missing | Answer::Unanswered(_) => None,
+            Answer::FoundWithoutId
+            | Answer::AnotherCharge
+            | Answer::OtherKindOfId(_)
+            | Answer::Missing
+            | Answer::Unanswered(_) => None,
         }
+    }
+
+    pub fn is_found(&self) -> bool {
+        self.inspected().is_some() || self.answer == Answer::FoundWithoutId
     }
 }
 
@@ -170,9 +184,7 @@ pub fn judge(subject: &Subject, probes: &[Probe<'_>], now: Instant) -> Calibrati
     let links = links(subject, &pairs);
     let seen_mode = pairs.iter().find_map(|(_, found)| found.charge.mode);
     let mode = seen_mode.or(subject.key_mode);
-    let is_found =
-        |probe: &&Probe<'_>| !matches!(probe.answer, Answer::Missing | Answer::Unanswered(_));
-    let found = probes.iter().filter(is_found).count();
+    let found = probes.iter().filter(|probe| probe.is_found()).count();
     let assumed_mode = subject.assumed_mode.filter(|_| found == 0);
     let failure = wrong_mode(subject, mode, subject.declared_mode.or(assumed_mode))
         .or_else(|| not_found(subject, probes))
@@ -191,6 +203,10 @@ pub fn judge(subject: &Subject, probes: &[Probe<'_>], now: Instant) -> Calibrati
         found,
         misleading_fields: misleading_fields(subject, &pairs),
         objects: used_objects(&links, &pairs),
+        locations: pairs
+            .iter()
+            .filter_map(|(_, found)| found.location.clone())
+            .collect(),
         links,
     }
 }
@@ -293,8 +309,19 @@ fn not_found(subject: &Subject, probes: &[Probe<'_>]) -> Option<String> {
                     probe.row.label()
                 ));
             }
+            Answer::AnotherCharge => {
+                return Some(format!(
+                    "Provider {provider} shows a charge of another amount for {}. Check `reference` in \
+                     [providers.{provider}], and `amount_unit` and `currency` in the mapping.",
+                    probe.row.label()
+                ));
+            }
+            // A table may hold a few such ids, and the other rows then test the key.
+            Answer::OtherKindOfId(why) if !probes.iter().any(Probe::is_found) => {
+                return Some(why.clone());
+            }
             Answer::Missing => missing.push(probe.row.label()),
-            Answer::Found(_) | Answer::FoundWithoutId => {}
+            Answer::Found(_) | Answer::FoundWithoutId | Answer::OtherKindOfId(_) => {}
         }
     }
     let first = missing.first()?;

@@ -43,6 +43,15 @@ pub struct ChargeDetails {
     pub caveats: Vec<String>,
     #[serde(skip_serializing_if = "RefundVisibility::is_shown")]
     pub refund_visibility: RefundVisibility,
+    /// Those of its aliases that name a checkout, which may have other charges too.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub checkouts: Vec<ProviderRef>,
+    /// The id that the provider's refund call takes, where that is not the charge's main id.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub refund_by: Option<ProviderRef>,
+    /// The address of the charge in the provider's dashboard.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub dashboard: Option<String>,
 }
 
 /// Whether a look-up would show that a charge was refunded.

@@ -109,6 +109,9 @@ pub struct Finding {
     pub money: Option<Money>,
     pub at: Instant,
     pub detail: String,
+    /// The address of the charge in the provider's dashboard.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub dashboard: Option<String>,
 }
 
 impl Finding {
@@ -120,13 +123,15 @@ impl Finding {
         ))
     }
 
-    /// Converts the finding into a rule violation. A charge without a row is identified by its
-    /// provider and its own id.
+    /// Returns the id of its record. A charge without a row is identified by its provider and its own id.
+    pub fn record_id(&self) -> RecordId {
+        let of_charge = || RecordId::new(self.provider.as_str(), self.charge.as_str());
+        self.record.clone().unwrap_or_else(of_charge)
+    }
+
+    /// Converts the finding into a rule violation.
     pub fn breach(&self) -> Breach {
-        let id = self
-            .record
-            .clone()
-            .unwrap_or_else(|| RecordId::new(self.provider.as_str(), self.charge.as_str()));
+        let id = self.record_id();
         Breach {
             scope: Some(id.scope),
             key: Some(id.key),

@@ -359,6 +359,7 @@ impl Judge<'_> {
             kind,
             provider: self.provider.clone(),
             charge: charge.id().clone(),
+            dashboard: charge.charge.details.dashboard.clone(),
             database: row.map(|(database, _)| database),
             record: row.map(|(_, row)| row.id.clone()),
             payment: row.map(|(_, row)| row.payment.clone()),

@@ -1,6 +1,6 @@
 //! Rows 14 to 18: the provider says there is no charge.
 
-use super::super::evidence::Evidence;
+use super::super::evidence::{Evidence, UnknownId};
 use super::super::payment::PaymentStatus;
 use super::super::record::{MOST_SIBLINGS, RecoveryPoint};
 use super::super::terms::Orders;
@@ -11,13 +11,14 @@ use super::{Case, Decision, ESCALATE, Step, TRIAGE, uncalibrated};
 impl Case<'_> {
     pub(super) fn absent(&self, latest: &Evidence) -> Decision {
         if let Some(stored) = &self.detail.record.provider_ref {
-            return Decision::refuse(
-                14,
+            let unexplained = || {
                 format!(
                     "Our database stores charge {stored}, but the provider does not know that id."
-                ),
-                ESCALATE,
-            );
+                )
+            };
+            let why = latest.unknown_id();
+            let why = why.map_or_else(unexplained, UnknownId::into_reason);
+            return Decision::refuse(14, why, ESCALATE);
         }
         if self.detail.record.recovery_point == Some(RecoveryPoint::Charged) {
             return Decision::refuse(

@@ -105,7 +105,11 @@ impl Case<'_> {
                     minor: captured,
                     currency: ours.currency.clone(),
                 };
-                refuse(format!("{name} captured only {captured} of {ours}."))
+                refuse(if captured.minor > ours.minor {
+                    format!("{name} took {captured}, but our payment is for only {ours}.")
+                } else {
+                    format!("{name} captured only {captured} of {ours}.")
+                })
             }
             Some(_) | None => None,
         }

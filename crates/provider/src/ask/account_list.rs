@@ -32,7 +32,7 @@ pub(super) struct AccountRequest<'r> {
 
 #[derive(Debug, Default)]
 pub(super) struct AccountList {
-    items: Vec<Json>,
+    pub items: Vec<Json>,
     /// Why entries may be missing.
     gap: Option<String>,
     steps: Vec<LookupStep>,
@@ -50,8 +50,10 @@ impl AccountList {
                 None => gap = Some("an entry of the list names no charge".to_owned()),
             }
         }
-        // One dispute shows that a charge is disputed, but a sum of refunds needs all of them.
-        let is_enough = follow_up.topic == Topic::Disputes && !own.is_empty();
+        // One dispute that was not won shows that a charge is disputed, but a sum of refunds needs
+        // all of them.
+        let is_won = |entry: &Json| follow_up.won.as_ref().is_some_and(|won| won.holds(entry));
+        let is_enough = follow_up.topic == Topic::Disputes && !own.iter().all(is_won);
         gap.filter(|_| !is_enough).map_or(Ok(own), Err)
     }
 }

@@ -22,13 +22,18 @@ impl Asking<'_> {
         steps: &mut Vec<LookupStep>,
     ) -> Result<Option<Charge>, Completeness> {
         let mut outcome = Err(no_response("this provider has no look-up by charge id"));
+        if self.adapter.unsupported_id(id).is_some() {
+            outcome = Ok(None);
+        }
         for look_up in &self.adapter.look_ups {
             if look_up.matched != Some(Id::ProviderRef) || !self.adapter.sends(look_up, Some(id)) {
                 continue;
             }
             match self.by_id_with(look_up, id, steps).await {
                 Ok(None) => outcome = Ok(None),
-                Err(unfit @ Completeness::NotAsked(_)) => outcome = outcome.or(Err(unfit)),
+                Err(unfit @ (Completeness::NotAsked(_) | Completeness::Unsupported(_))) => {
+                    outcome = outcome.or(Err(unfit));
+                }
                 found => return found,
             }
         }

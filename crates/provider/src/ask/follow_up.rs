@@ -1,7 +1,7 @@
 //! Completes a charge whose first response is incomplete: an abridged list item, or a charge whose
 //! refunds or disputes need a separate request.
 
-use payments::evidence::LookupStep;
+use payments::evidence::{Class, DisputeState, LookupStep};
 use payments::ids::ProviderRef;
 use payments::query::Query;
 
@@ -50,16 +50,23 @@ impl Asking<'_> {
         steps: &mut Vec<LookupStep>,
     ) -> Charge {
         let object = self.adapter.object(&charge.object);
-        let Some((follow_up, json)) = object.follow_up.as_ref().zip(charge.source.take()) else {
+        let source = charge.source.take();
+        let source = source.filter(|_| charge.class == Class::Succeeded);
+        let Some((follow_up, json)) = object.follow_up.as_ref().zip(source) else {
             return charge;
         };
         let named = follow_up.id.as_ref().and_then(|at| json.at(at)?.scalar());
         let id = named.map(ProviderRef::new).or(charge.own_id.clone());
         let why = match self.follow_up_list(follow_up, id, steps).await {
-            Ok(list) => {
-                let json = json.with_member(FOLLOW_UP, list);
+            Ok(entries) => {
+                let entries = self.whole_entries(follow_up, entries, steps).await;
+                let dispute = dispute_state(follow_up, &entries);
+                let json = json.with_member(FOLLOW_UP, Json::List(entries));
                 let mut whole = read::charge(self.adapter, object, &json);
                 whole.source = None;
+                if let Some(state) = dispute {
+                    whole.close_dispute(state);
+                }
                 return whole.joined_with(&charge);
             }
             Err(why) => why,
@@ -77,12 +84,35 @@ impl Asking<'_> {
         charge
     }
 
+    /// Replaces each short entry by its whole object, as far as those can be read.
+    async fn whole_entries(
+        &self,
+        follow_up: &FollowUp,
+        mut entries: Vec<Json>,
+        steps: &mut Vec<LookupStep>,
+    ) -> Vec<Json> {
+        let Some(request) = &follow_up.entry else {
+            return entries;
+        };
+        for entry in &mut entries {
+            let id = entry.at(&request.id).and_then(Json::scalar);
+            let path = id.map(|id| target(&request.path, &ProviderRef::new(id), Values::Any));
+            if let Some(Ok(path)) = path
+                && let Ok(Some(whole)) = self.request(Expectation::default(), &path, steps).await
+                && whole.at(&request.id) == entry.at(&request.id)
+            {
+                *entry = whole;
+            }
+        }
+        entries
+    }
+
     async fn follow_up_list(
         &self,
         follow_up: &FollowUp,
         id: Option<ProviderRef>,
         steps: &mut Vec<LookupStep>,
-    ) -> Result<Json, String> {
+    ) -> Result<Vec<Json>, String> {
         const NO_ID: &str = "the charge has no id that the request can carry";
         let id = id.ok_or(NO_ID)?;
         let target = target(&follow_up.path, &id, Values::Any).map_err(|_| NO_ID)?;
@@ -100,7 +130,7 @@ impl Asking<'_> {
                 if follow_up.refers_to.is_some() && items.iter().any(is_foreign) {
                     return Err("the list has entries of other charges".to_owned());
                 }
-                Ok(Json::List(items.to_vec()))
+                Ok(items.to_vec())
             }
             Extent::Account { paging, empty } => {
                 let request = AccountRequest {
@@ -110,7 +140,7 @@ impl Asking<'_> {
                     empty,
                 };
                 let list = self.account_list(&request, steps).await;
-                list.entries_of(&id, follow_up).map(Json::List)
+                list.entries_of(&id, follow_up)
             }
         }
     }
@@ -127,4 +157,20 @@ impl Asking<'_> {
             Err(_) => Err("the provider gave no usable response".to_owned()),
         }
     }
+}
+
+/// Returns the state of a charge's disputes, if it has any and the adapter says how they end.
+fn dispute_state(follow_up: &FollowUp, disputes: &[Json]) -> Option<DisputeState> {
+    if disputes.is_empty() || (follow_up.won.is_none() && follow_up.lost.is_none()) {
+        return None;
+    }
+    let is_lost = |one: &Json| follow_up.lost.as_ref().is_some_and(|lost| lost.holds(one));
+    let is_won = |one: &Json| follow_up.won.as_ref().is_some_and(|won| won.holds(one));
+    Some(if disputes.iter().any(is_lost) {
+        DisputeState::Lost
+    } else if disputes.iter().all(is_won) {
+        DisputeState::Won
+    } else {
+        DisputeState::Open
+    })
 }

@@ -9,19 +9,21 @@ use payments::query::Window;
 use payments::time::{Instant, Seconds};
 
 use super::super::adapter::{Detail, LookUp, Support};
+use super::super::checkout;
 use super::super::object::ObjectKind;
 use super::super::read::Charge;
-use super::{Asking, Completeness, ListCondition, Listed};
+use super::parts::split_period;
+use super::{Asking, Completeness};
 
 /// The number of pages of a [`ChargeList`] that are in memory at once.
 const PAGES_AT_ONCE: usize = 6;
 
 /// The most charges whose wrappers are fetched one by one. For more, listing the wrappers is
 /// cheaper.
-const FEW_CHARGES: usize = 2;
+pub(super) const FEW_CHARGES: usize = 2;
 
 /// Most customers pay within this time of opening a checkout. Older wrappers are asked for one by one.
-const USUAL_CHECKOUT: Seconds = Seconds(3_600);
+pub(super) const USUAL_CHECKOUT: Seconds = Seconds(3_600);
 
 /// The unread part of the charges made in a period.
 #[derive(Debug)]
@@ -103,11 +105,9 @@ impl Asking<'_> {
         list.cursor = listed.cursor;
         let steps = &mut listed.steps;
         // A declined attempt says nothing about its payment intent, which a later attempt may have paid.
-        let mut charges: Vec<Charge> = listed
-            .charges
-            .into_iter()
-            .map(Charge::alone_if_declined)
-            .collect();
+        let charges = listed.charges.into_iter().map(Charge::alone_if_declined);
+        let mut charges = self.with_parents(charges.collect(), steps).await;
+        checkout::assign_to_paying(&mut charges);
         for object in self.adapter.used_wrappers() {
             self.add_wrappers(object, &mut charges, &mut list, steps)
                 .await?;
@@ -177,68 +177,24 @@ impl Asking<'_> {
     pub async fn changes(&self, window: Window) -> Result<Changes, Completeness> {
         let mut changes = Changes::default();
         for look_up in &self.adapter.changes {
-            let mut rest = Some(window);
-            while let Some(unread) = rest {
-                let (window, older) = split_period(look_up, unread);
-                rest = older;
-                let listed = self
-                    .list_of_time(look_up, window, None, self.limits.pages)
-                    .await;
-                let is_refused = matches!(
-                    listed.rest,
-                    Completeness::Unsupported(_)
-                        | Completeness::FilterIgnored
-                        | Completeness::TooLong(_)
-                );
-                if is_refused && look_up.support == Support::Optional {
-                    changes.refused.insert(look_up.name.clone());
-                } else if listed.rest != Completeness::Complete {
-                    return Err(listed.rest);
-                }
-                changes.requests = changes.requests.saturating_add(listed.steps.len());
-                let charges = listed.charges.iter().filter_map(Charge::refers_to);
-                changes.charges.extend(charges.cloned());
+            let listed = self
+                .list_of_time(look_up, window, None, self.limits.pages)
+                .await;
+            let is_refused = matches!(
+                listed.rest,
+                Completeness::Unsupported(_)
+                    | Completeness::FilterIgnored
+                    | Completeness::TooLong(_)
+            );
+            if is_refused && look_up.support == Support::Optional {
+                changes.refused.insert(look_up.name.clone());
+            } else if listed.rest != Completeness::Complete {
+                return Err(listed.rest);
             }
+            changes.requests = changes.requests.saturating_add(listed.steps.len());
+            let charges = listed.charges.iter().filter_map(Charge::refers_to);
+            changes.charges.extend(charges.cloned());
         }
         Ok(changes)
-    }
-
-    /// Reads at most `pages` pages of a list by time.
-    pub(in super::super) async fn list_of_time(
-        &self,
-        look_up: &LookUp,
-        window: Window,
-        cursor: Option<String>,
-        pages: usize,
-    ) -> Listed {
-        let mut listed = Listed::from_page(cursor);
-        listed.rest = match look_up.path.at(window) {
-            Ok(target) => {
-                let wanted = ListCondition::MadeIn(Some(window));
-                let (Ok(rest) | Err(rest)) = self
-                    .read(look_up, &target, pages, wanted, &mut listed)
-                    .await;
-                rest
-            }
-            Err(why) => Completeness::NotAsked(why),
-        };
-        listed
-    }
-}
-
-/// Splits a period into the newest part that one request may name, and the rest.
-fn split_period(look_up: &LookUp, window: Window) -> (Window, Option<Window>) {
-    let cut = look_up
-        .longest_period
-        .map(|longest| longest.before(window.to));
-    match cut.filter(|cut| *cut > window.from) {
-        Some(cut) => (
-            Window {
-                from: cut,
-                ..window
-            },
-            Some(Window { to: cut, ..window }),
-        ),
-        None => (window, None),
     }
 }

@@ -77,6 +77,7 @@ impl<'a> Asking<'a> {
             cut_short: self.cut_short.clone(),
             known: BTreeMap::new(),
             wrappers: BTreeMap::new(),
+            locations: self.locations.clone(),
         }
     }
 

@@ -5,12 +5,14 @@ use super::super::adapter::{
     Consistency, Cursor, Detail, LookUp, NoSuchObject, Paging, Proof, Shape, Sorting, Support,
     Usage,
 };
-use super::super::auth::Scheme;
+use super::super::auth::{Auth, Scheme};
 use super::super::declared::{Placed, Section};
 use super::super::json::Pointer;
 use super::super::object::ObjectKind;
 use super::super::template::{Id, Template, Values};
-use super::{duration, one_of, optional_text, pointer, required, state, switch, text, value};
+use super::{
+    duration, headers, one_of, optional_text, pointer, required, state, switch, text, value,
+};
 
 /// Parses `not_found`, which is one table or several.
 pub fn no_such_objects(parent: &mut Section<'_>) -> Vec<NoSuchObject> {
@@ -57,7 +59,7 @@ pub fn read(
     mut section: Section<'_>,
     absent: &[NoSuchObject],
     objects: &[ObjectKind],
-    scheme: Scheme,
+    auth: Option<&Auth>,
     purpose: Purpose,
 ) -> LookUp {
     const MATCHES: [(&str, Option<Id>); 5] = [
@@ -73,11 +75,14 @@ pub fn read(
         ("reconciliation_too", Usage::ReconciliationToo),
         ("lookups_only", Usage::LookUpsOnly),
     ];
-    const VALUES: [(&str, Values); 3] = [
+    const VALUES: [(&str, Values); 4] = [
         ("any", Values::Any),
         ("plain", Values::Plain),
         ("digits", Values::Digits),
+        ("hex", Values::Hex),
     ];
+    let scheme = auth.map_or(Scheme::Header, |auth| auth.scheme);
+    let secret_header = auth.map(|auth| auth.header.as_str());
     let name = required(&mut section, "name", text);
     let sorting = switch(&mut section, "newest_first", true, Sorting::NewestFirst);
     let sorting = if switch(&mut section, "unfiltered", true, true) {
@@ -140,20 +145,48 @@ pub fn read(
             .as_ref()
             .map_or(Support::Declared, |_| Support::Optional),
         absent,
+        location_parameter: optional_text(&mut section, "location_parameter"),
+        headers: section
+            .section("headers")
+            .map(|section| headers::read(section, secret_header))
+            .unwrap_or_default(),
     };
-    let may_be_optional = look_up.shape != Shape::One
-        && look_up.consistency == Consistency::Search
-        && match purpose {
-            Purpose::Charges => matches!(look_up.matched, Some(Id::ProviderKey | Id::Order)),
-            Purpose::Changes => true,
-        };
-    if let Some(optional) = optional.filter(|_| !may_be_optional) {
+    if let Some(optional) = optional.filter(|_| !may_be_optional(&look_up, purpose)) {
         section.wrong(
             &optional.span(),
-            "only a list by \"key\" or \"order\" with consistency = \"search\" can be optional",
+            "only a look-up of another `object`, or a list by \"key\" or \"order\" with \
+             consistency = \"search\" can be optional",
         );
     }
-    if sorting != Sorting::Filtered && look_up.matched.is_some() {
+    check_period(&look_up, &section);
+    if matches!(scheme, Scheme::Signed(_)) {
+        make_status_query(&mut look_up, &section);
+    }
+    section.close();
+    look_up
+}
+
+fn may_be_optional(look_up: &LookUp, purpose: Purpose) -> bool {
+    let is_search = look_up.shape != Shape::One && look_up.consistency == Consistency::Search;
+    match (purpose, look_up.matched) {
+        (Purpose::Changes, _) | (_, Some(Id::ProviderKey | Id::Order)) => is_search,
+        (Purpose::Charges, Some(Id::ProviderRef)) => {
+            look_up.shape == Shape::One && !look_up.object.is_empty()
+        }
+        (Purpose::Charges, Some(Id::Payment)) => is_search && !look_up.object.is_empty(),
+        (Purpose::Charges, None) => false,
+    }
+}
+
+/// Reports the mistakes in the keys that only a list by time has.
+fn check_period(look_up: &LookUp, section: &Section<'_>) {
+    if look_up.location_parameter.is_some() && look_up.matched.is_some() {
+        section.wrong(
+            &section.place(),
+            "`location_parameter` is for a list with match = \"any\"",
+        );
+    }
+    if look_up.sorting != Sorting::Filtered && look_up.matched.is_some() {
         section.wrong(
             &section.place(),
             "`unfiltered` or `newest_first` is for a list with match = \"any\"",
@@ -165,11 +198,6 @@ pub fn read(
     {
         section.wrong(&section.place(), "`longest_period` must be at least 1 hour");
     }
-    if matches!(scheme, Scheme::Signed(_)) {
-        make_status_query(&mut look_up, &section);
-    }
-    section.close();
-    look_up
 }
 
 fn path(section: &mut Section<'_>, scheme: Scheme, sorting: Sorting) -> Option<Placed<Template>> {
@@ -244,11 +272,11 @@ pub fn paging(mut section: Section<'_>) -> Paging {
     });
     if let Some(found) = cursor
         .as_ref()
-        .filter(|found| more.is_none() && found.get_ref() == &Cursor::LastRef)
+        .filter(|found| more.is_none() && size.is_none() && found.get_ref() == &Cursor::LastRef)
     {
         section.wrong(
             &found.span(),
-            "\"last_ref\" needs `more`, because nothing else shows where the list ends",
+            "\"last_ref\" needs `more` or `size`, because nothing else shows where the list ends",
         );
     }
     section.close();

@@ -81,11 +81,12 @@ pub fn condition(mut conditions: Section<'_>) -> Condition {
 }
 
 /// Parses one value, or a list of alternatives. `"*"` matches anything but null, `"T0*"` any text
-/// that begins with `T0`, and `">0"` any positive number.
+/// that begins with `T0`, `">0"` any positive number, and `"<now"` any time in the past.
 fn wanted(value: &DeValue<'_>) -> Option<Vec<ExpectedValue>> {
     match value {
         DeValue::String(text) if text == "*" => Some(vec![ExpectedValue::Any]),
         DeValue::String(text) if text == ">0" => Some(vec![ExpectedValue::Positive]),
+        DeValue::String(text) if text == "<now" => Some(vec![ExpectedValue::Past]),
         DeValue::String(text) => Some(vec![match text.strip_suffix('*') {
             Some(prefix) => ExpectedValue::Prefix(prefix.to_owned()),
             None => ExpectedValue::Value(Json::Text(text.to_string())),

@@ -118,6 +118,8 @@ impl From<&Observed> for Charge {
                 .cloned()
                 .collect(),
             refund_visibility: seen.details.refund_visibility,
+            refund_by: seen.details.refund_by.clone(),
+            dashboard: seen.details.dashboard.clone(),
         }
     }
 }

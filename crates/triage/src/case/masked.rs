@@ -132,13 +132,17 @@ impl Case {
             .flatten()
             .chain(&mut self.unattributed)
         {
-            hide_ids!(masks: ProviderRef row.provider_ref, ProviderKey row.provider_key, OrderId row.order);
+            hide_ids!(masks: ProviderRef row.provider_ref, ProviderKey row.provider_key, OrderId row.order,
+                ProviderRef row.refund_by);
             row.warning = row
                 .warning
                 .take()
                 .map(|warning| masks.hide(&warning).into_owned());
-            if let Some(reference) = &mut row.reference {
-                *reference = masks.hide_in_id(reference).into_owned();
+            for text in [&mut row.reference, &mut row.dashboard]
+                .into_iter()
+                .flatten()
+            {
+                *text = masks.hide_in_id(text).into_owned();
             }
         }
         for row in self.webhooks.iter_mut().flatten() {
@@ -167,7 +171,12 @@ impl Case {
                 .take()
                 .map(|text| masks.hide_in_id(&text).into_owned());
             hide_ids!(masks: Scope row.scope, Key row.key, ProviderRef row.unknown_id);
-            for text in [&mut row.why, &mut row.unanswered].into_iter().flatten() {
+            let texts = [
+                &mut row.why,
+                &mut row.unanswered,
+                &mut row.unknown_id_because,
+            ];
+            for text in texts.into_iter().flatten() {
                 *text = masks.hide(text).into_owned();
             }
         }

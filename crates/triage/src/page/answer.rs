@@ -61,6 +61,9 @@ pub fn answer(case: &Case, triage: &Triage, language: &Language, link: &str) -> 
     triage
         .to_refund()
         .for_each(|charge| page.fact("Refund", charge.sentence()));
+    for address in case.dashboard_links() {
+        page.fact("Dashboard", address);
+    }
     page.fact("Check again", link);
     page
 }

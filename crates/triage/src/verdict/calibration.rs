@@ -29,12 +29,17 @@ pub(super) fn weigh(
     }
     for step in purchase.steps(case_facts.case) {
         if let Some(id) = &step.unknown_id {
-            judged.cannot_rule_out_a_charge(format!(
-                "The provider does not know {id}, which our database stores. This does not \
-                 prove that nothing was charged: the id may belong to another account or \
-                 mode. Check the API key under [providers], and for a connected account map \
-                 `provider_account` on the payments."
-            ));
+            let why = step.unknown_id_because.clone().unwrap_or_else(|| {
+                format!(
+                    "The provider does not know {id}, which our database stores. This does not \
+                     prove that nothing was charged: the id may belong to another account or \
+                     mode. Check the API key under [providers], and for a connected account map \
+                     `provider_account` on the payments."
+                )
+            });
+            // The recovery table may have given the same reason.
+            judged.because.retain(|known| *known != why);
+            judged.cannot_rule_out_a_charge(why);
         }
         if let Some(why) = &step.unanswered
             && judged.verdict == Verdict::NotKnown

@@ -93,6 +93,16 @@ pub(super) fn other_amount(charge: &Placed<'_>) -> Option<String> {
     let (row, paid) = (charge.seen.charge?, charge.payment?);
     let ours = crate::case::money(paid.amount, paid.currency.as_ref())?;
     let kept = charge.seen.kept;
+    let left = crate::case::money(kept, row.currency.as_ref());
+    if let Some(left) =
+        left.filter(|left| left.currency == ours.currency && left.minor > ours.minor)
+        && row.amount == Some(ours.minor)
+    {
+        return Some(format!(
+            "The customer paid more than was asked for: {} took {left} for a payment of {ours}.",
+            charge.seen.name
+        ));
+    }
     let theirs = [row.amount, row.captured, kept]
         .into_iter()
         .filter_map(|amount| crate::case::money(amount, row.currency.as_ref()));

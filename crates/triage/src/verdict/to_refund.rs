@@ -11,6 +11,7 @@ use payments::money::Money;
 /// A charge to refund.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct ChargeToRefund {
+    /// The id that the provider's refund call takes.
     pub charge: ProviderRef,
     /// The amount that has not been refunded yet.
     pub money: Money,
@@ -49,11 +50,12 @@ pub(super) fn surplus(purchase: &Purchase<'_>) -> Vec<ChargeToRefund> {
     };
     let surplus = |charge: &Placed<'_>| {
         Some(ChargeToRefund {
-            charge: ProviderRef::new(charge.seen.name.clone()),
+            charge: refund_id(charge),
             money: money(charge.seen.kept, charge.seen.currency)?,
             why: format!(
                 "{} already pays {}, as payment {payment}",
-                pays.seen.name, purchase.name
+                refund_id(pays),
+                purchase.name
             ),
         })
     };
@@ -64,4 +66,9 @@ pub(super) fn surplus(purchase: &Purchase<'_>) -> Vec<ChargeToRefund> {
         .map(surplus)
         .collect::<Option<_>>()
         .unwrap_or_default()
+}
+
+fn refund_id(charge: &Placed<'_>) -> ProviderRef {
+    let declared = charge.seen.charge.and_then(|row| row.refund_by.clone());
+    declared.unwrap_or_else(|| ProviderRef::new(charge.seen.name.clone()))
 }

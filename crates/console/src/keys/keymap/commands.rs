@@ -64,6 +64,8 @@ pub enum AppCommand {
     Pause,
     /// Copy the key or text.
     Copy,
+    /// Copy the link to the charge in the provider's dashboard.
+    CopyLink,
     /// The SQL behind the numbers.
     Sql,
     /// UTC or ages.

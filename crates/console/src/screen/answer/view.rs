@@ -23,6 +23,7 @@ pub fn lines(
     lines.extend(trouble.map(|why| not_known("whether this is still current", why)));
     lines.push(Line::empty());
     lines.extend(charges::lines(&answered.case, width, charset));
+    lines.extend(crate::dashboard::lines(&answered.case.dashboard_links()));
     lines.push(Line::empty());
     let (language, other) = (languages.nth(language), &languages.nth(language + 1).name);
     lines.push(

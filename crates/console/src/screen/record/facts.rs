@@ -64,6 +64,9 @@ pub fn short_lines(
         }));
     }
     lines.extend(links(world, id).map(|(name, link)| Line::plain("   ").join(fact(name, link))));
+    lines.extend(crate::dashboard::lines(&crate::dashboard::of_record(
+        world, id,
+    )));
     lines.extend(answer.map(|is| {
         let next = if is.next == Next::Resume && decision::waiting(world, id).is_some() {
             WAITING_FOR_SERVICE

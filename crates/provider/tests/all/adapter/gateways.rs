@@ -1,6 +1,8 @@
 //! The built-in adapters other than Stripe's: what each provider's odd responses mean.
 
 mod amounts;
+mod calibration;
+mod checkouts;
 mod credentials;
 mod disputes;
 mod lists;

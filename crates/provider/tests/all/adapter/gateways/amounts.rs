@@ -62,6 +62,11 @@ async fn a_response_that_leaves_open_what_was_taken_is_not_judged() {
     ] {
         let routes = [
             ("?", 200, empty.clone()),
+            (
+                "/invoices/",
+                404,
+                json!({"error_code": "INVOICE_NOT_FOUND_ERROR"}),
+            ),
             ("/9", 200, body.clone()),
             ("/v2/", 200, body),
         ];
@@ -92,5 +97,79 @@ async fn a_refund_that_may_be_partial_does_not_count_as_a_full_one() {
         let charge = &found(&evidence)[0];
         assert_eq!(charge.class, class, "{name}");
         assert!(!payments::recovery::is_fully_refunded(charge), "{name}");
+    }
+}
+
+#[tokio::test]
+async fn stripes_release_of_a_hold_is_told_from_a_refund_in_old_and_new_versions() {
+    const CAPTURED_AT: i64 = 1_764_511_200;
+    // Each refund has its amount and its seconds after the capture of 70 out of 100.
+    for (refunds, expected) in [
+        (&[(3000, 0)][..], 0),
+        (&[(3000, 0), (3000, 900)], 3000),
+        (&[(3000, 0), (7000, 900)], 7000),
+        (&[(3000, 900)], 3000),
+        (&[(1000, 900), (3000, 950)], 4000),
+        (&[(7000, 900)], 7000),
+    ] {
+        let refund = |(amount, after): &(i64, i64)| json!({"id": "re_1", "amount": amount, "status": "succeeded", "created": CAPTURED_AT + after});
+        let charge = json!({"id": "ch_9", "status": "succeeded", "captured": true, "currency": "usd", "created": CAPTURED_AT - 86_400,
+            "amount": 10_000, "amount_captured": 7000, "balance_transaction": "txn_9", "refunded": expected == 7000,
+            "amount_refunded": refunds.iter().map(|(amount, _)| amount).sum::<i64>(),
+            "refunds": {"data": refunds.iter().map(refund).collect::<Vec<_>>()}});
+        let routes = [
+            ("/charges/ch_9", 200, charge),
+            (
+                "/txn_9",
+                200,
+                json!({"id": "txn_9", "created": CAPTURED_AT}),
+            ),
+            ("?", 200, json!({"data": [], "has_more": false})),
+        ];
+        let evidence = look_up("stripe", &payment(Some("ch_9")), &routes).await;
+        assert_eq!(
+            found(&evidence)[0].money.refunded,
+            Some(expected),
+            "{refunds:?}"
+        );
+    }
+}
+
+#[tokio::test]
+async fn only_the_stated_fee_is_taken_off_what_the_customer_paid() {
+    for (taken, expected) in [(2030, 2000), (4000, 4000)] {
+        let charge = json!({"id": "9", "reference": "pay_1", "status": "success", "requested_amount": 2000, "amount": taken,
+            "fees": 30, "currency": "NGN"});
+        let routes = [("/", 200, json!({"status": true, "data": charge}))];
+        let evidence = look_up("paystack", &payment(Some("9")), &routes).await;
+        assert_eq!(found(&evidence)[0].money.captured, Some(expected));
+    }
+}
+
+#[tokio::test]
+async fn a_hold_has_its_deadline() {
+    let made = super::MADE;
+    for (name, body, deadline) in [
+        (
+            "razorpay",
+            json!({"id": "9", "status": "authorized", "amount": 2000, "currency": "USD", "created_at": made}),
+            "2025-12-03T14:00:00Z",
+        ),
+        (
+            "midtrans",
+            json!({"transaction_id": "9", "order_id": "pay_1", "transaction_status": "authorize", "gross_amount": "20.00",
+                "currency": "USD", "transaction_time": "2025-11-30 21:00:00"}),
+            "2025-12-07T14:00:00Z",
+        ),
+        (
+            "mollie",
+            json!({"id": "9", "status": "authorized", "amount": {"value": "20.00", "currency": "USD"}, "captureBefore": "2025-12-20"}),
+            "2025-12-20T00:00:00Z",
+        ),
+    ] {
+        let routes = [("?", 500, json!({})), ("/", 200, body)];
+        let evidence = look_up(name, &payment(Some("9")), &routes).await;
+        let expires_at = found(&evidence)[0].details.hold_expires_at;
+        assert_eq!(expires_at, deadline.parse().ok(), "{name}");
     }
 }

@@ -135,6 +135,7 @@ async fn razorpays_disputes_are_found_for_a_stored_payment_and_for_a_stored_orde
         for (last, class) in [
             (dispute("pay_7", "lost"), Class::Succeeded),
             (dispute("pay_9", "open"), Class::Disputed),
+            (dispute("pay_9", "won"), Class::Succeeded),
             (dispute("pay_9", "lost"), Class::ChargedBack),
         ] {
             let routes = [
@@ -185,7 +186,7 @@ async fn a_mercado_pago_chargeback_returned_the_money_only_once_it_is_settled() 
     for (detail, expected) in [
         ("in_process", "9 Disputed"),
         ("settled", "9 ChargedBack"),
-        ("reimbursed", "9 Unrecognised"),
+        ("reimbursed", "9 Succeeded"),
         ("other", "9 Unrecognised"),
     ] {
         let charge = json!({"id": 9, "status": "charged_back", "status_detail": detail, "transaction_amount": 20, "currency_id": "BRL"});
@@ -207,5 +208,31 @@ fn an_adapter_that_cannot_see_open_disputes_says_so() {
     for name in ["mollie", "midtrans", "xendit", "vnpay", "momo", "zalopay"] {
         let caveat = built_in(name).unwrap().caveats.paid.unwrap();
         assert!(caveat.contains("dispute"), "{name}");
+    }
+}
+
+#[tokio::test]
+async fn paypals_disputes_are_read_one_by_one_to_learn_who_won() {
+    let usd = json!({"currency_code": "USD", "value": "20.00"});
+    let capture = json!({"id": "C1", "status": "COMPLETED", "amount": usd});
+    let order = json!({"id": "9", "status": "COMPLETED", "purchase_units": [{"amount": usd, "payments": {"captures": [capture]}}]});
+    for (status, outcome, class) in [
+        (200, "RESOLVED_SELLER_FAVOUR", Class::Succeeded),
+        (200, "RESOLVED_BUYER_FAVOUR", Class::ChargedBack),
+        (200, "RESOLVED_WITH_PAYOUT", Class::Disputed),
+        (403, "RESOLVED_SELLER_FAVOUR", Class::Disputed),
+    ] {
+        let whole = json!({"dispute_id": "D1", "status": "RESOLVED", "dispute_outcome": {"outcome_code": outcome}});
+        let routes = [
+            ("/disputes/D1", status, whole),
+            (
+                "/disputes?",
+                200,
+                json!({"items": [{"dispute_id": "D1", "status": "RESOLVED"}]}),
+            ),
+            ("/orders/9", 200, order.clone()),
+        ];
+        let evidence = look_up("paypal", &payment(Some("9")), &routes).await;
+        assert_eq!(found(&evidence)[0].class, class, "{outcome}");
     }
 }

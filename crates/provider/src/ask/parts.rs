@@ -1,0 +1,106 @@
+//! Reads a list by time as one list, although the provider may need a request for each month of the
+//! period or for each location.
+
+use std::collections::BTreeSet;
+
+use payments::query::Window;
+
+use super::super::adapter::LookUp;
+use super::super::template::NotAsked;
+use super::{Asking, Completeness, ListCondition, Listed};
+
+/// Separates a part's request from the provider's cursor. A request never contains it.
+const SEPARATOR: char = ' ';
+
+/// One of the requests that make up a list.
+struct Part {
+    window: Window,
+    target: String,
+}
+
+impl Asking<'_> {
+    /// Reads a list by time from `cursor` on, and stops at a part that has more than `pages` pages.
+    pub(in super::super) async fn list_of_time(
+        &self,
+        look_up: &LookUp,
+        window: Window,
+        cursor: Option<String>,
+        pages: usize,
+    ) -> Listed {
+        let mut listed = Listed::from_page(None);
+        let parts = match self.parts(look_up, window) {
+            Ok(parts) => parts,
+            Err(why) => {
+                listed.rest = Completeness::NotAsked(why);
+                return listed;
+            }
+        };
+        let resumed = cursor.as_deref().and_then(|at| at.split_once(SEPARATOR));
+        let first = resumed.and_then(|(target, cursor)| {
+            let nth = parts.iter().position(|part| part.target == target)?;
+            listed.cursor = Some(cursor.to_owned());
+            Some(nth)
+        });
+        for Part { window, target } in parts.iter().skip(first.unwrap_or(0)) {
+            let wanted = ListCondition::MadeIn(Some(*window));
+            let (Ok(rest) | Err(rest)) =
+                self.read(look_up, target, pages, wanted, &mut listed).await;
+            listed.rest = listed.rest.max(rest);
+            if listed.rest > Completeness::Unpaged {
+                let cursor = listed.cursor.take();
+                listed.cursor = cursor.map(|cursor| format!("{target}{SEPARATOR}{cursor}"));
+                break;
+            }
+        }
+        if parts.len() > 1 {
+            // Periods share their boundaries, and the default location may be one of the others.
+            let mut seen = BTreeSet::new();
+            let charges = &mut listed.charges;
+            charges.retain(|one| one.own_id.clone().is_none_or(|id| seen.insert(id)));
+        }
+        listed
+    }
+
+    /// Returns the requests for a period, the newest first.
+    fn parts(&self, look_up: &LookUp, window: Window) -> Result<Vec<Part>, NotAsked> {
+        let mut paths = Vec::new();
+        if look_up.location_parameter.is_none() || self.adapter.locations.is_empty() {
+            paths.push(look_up.path.clone());
+        }
+        if let Some(parameter) = &look_up.location_parameter {
+            for location in self.adapter.locations.union(&self.locations) {
+                let mut path = look_up.path.clone();
+                path.add_parameter(parameter, location);
+                paths.push(path);
+            }
+        }
+        let mut parts = Vec::new();
+        let mut unread = Some(window);
+        while let Some(rest) = unread {
+            let (window, older) = split_period(look_up, rest);
+            unread = older;
+            for path in &paths {
+                let target = path.at(window)?;
+                parts.push(Part { window, target });
+            }
+        }
+        Ok(parts)
+    }
+}
+
+/// Splits a period into the newest part that one request may name, and the rest.
+pub(super) fn split_period(look_up: &LookUp, window: Window) -> (Window, Option<Window>) {
+    let cut = look_up
+        .longest_period
+        .map(|longest| longest.before(window.to));
+    match cut.filter(|cut| *cut > window.from) {
+        Some(cut) => (
+            Window {
+                from: cut,
+                ..window
+            },
+            Some(Window { to: cut, ..window }),
+        ),
+        None => (window, None),
+    }
+}

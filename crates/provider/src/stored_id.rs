@@ -1,0 +1,78 @@
+//! Explains why a provider does not know a stored id, where the key and the account are not the reason.
+
+use payments::evidence::{LookupOutcome, LookupStep, UnknownId};
+use payments::ids::ProviderRef;
+use payments::query::Query;
+
+use super::adapter::{Adapter, LookUp};
+use super::template::Id;
+
+impl Adapter {
+    /// Returns the kind of object that an id names, if `[other_ids]` has its prefix.
+    pub(super) fn other_kind(&self, id: &ProviderRef) -> Option<&str> {
+        let mut kinds = self.other_ids.iter();
+        let (_, kind) = kinds.rfind(|(prefix, _)| id.as_str().starts_with(*prefix))?;
+        self.object_of(id).name.is_empty().then_some(kind)
+    }
+
+    /// Whether an id has the form of those that a look-up takes.
+    fn fits(&self, look_up: &LookUp, id: &ProviderRef) -> bool {
+        let object = self.object(&look_up.object);
+        look_up.matched == Some(Id::ProviderRef)
+            && (object.prefixes.is_empty() || object.claims(id))
+            && look_up.values.accept(id.as_str())
+    }
+
+    /// Returns sentences that name the kind of an id, if no look-up is meant for that kind.
+    pub fn unsupported_id(&self, id: &ProviderRef) -> Option<String> {
+        let name = &self.name;
+        let fits = self.look_ups.iter().any(|look_up| self.fits(look_up, id));
+        let what = match self.other_kind(id) {
+            Some(kind) => format!("is the id of {kind}, which unstuck cannot look up at {name}"),
+            None if fits || !self.asks_by_id() => return None,
+            None => format!("is not a kind of id that unstuck can look up at {name}"),
+        };
+        Some(format!(
+            "{id}, which our database stores, {what}. Map `provider_ref` to the id of the payment \
+             or of its checkout, and `provider` if the table also holds other payment methods."
+        ))
+    }
+}
+
+/// Adds the reason to the steps of a look-up that did not find the stored id.
+pub fn explain(
+    adapter: &Adapter,
+    query: &Query,
+    outcome: &mut LookupOutcome,
+    steps: &mut Vec<LookupStep>,
+) {
+    let Some(id) = &query.provider_ref else {
+        return;
+    };
+    match outcome {
+        LookupOutcome::Found { observed, .. } => {
+            if adapter.other_kind(id).is_some() {
+                // Our own id on a charge shows that the stored id stands for that charge.
+                for hit in observed.iter_mut() {
+                    if hit.has_own_id_of(query) && !hit.is(id) {
+                        hit.aliases.push(id.clone());
+                    }
+                }
+            }
+            if observed.iter().any(|hit| hit.is(id)) {
+                return;
+            }
+        }
+        LookupOutcome::NotFound { .. } => {}
+        LookupOutcome::Unreachable { .. } => return,
+    }
+    let hidden = |why: &String| {
+        let name = &adapter.name;
+        UnknownId::HiddenIfUnpaid(format!(
+            "{name} does not know {id}, which our database stores. {why}"
+        ))
+    };
+    let reason = adapter.unsupported_id(id).map(UnknownId::OtherKind);
+    let reason = reason.or_else(|| adapter.caveats.unknown_id.as_ref().map(hidden));
+    steps.extend(reason.map(LookupStep::from));
+}
