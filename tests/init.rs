@@ -2,6 +2,7 @@
 
 mod recovery;
 mod shops;
+mod stored_ids;
 
 use demo::sql;
 use discover::{Certainty, Discovery, Inspector, Proposal, Relation};

@@ -56,7 +56,10 @@ fn by_id(id: &str) -> Option<&'static str> {
         Some((_, rest)) if !is_word(rest) => None,
         // Stripe's transfers also begin with tr_, and have 24 characters after it.
         Some(("tr", rest)) if (10..=21).contains(&rest.len()) && has_upper(rest) => Some("mollie"),
-        Some(("pay" | "order", rest)) if rest.len() == 14 && has_upper(rest) => Some("razorpay"),
+        Some(("pl", rest)) if rest.len() == 21 && has_upper(rest) => Some("mollie"),
+        Some(("pay" | "order" | "plink", rest)) if rest.len() == 14 && has_upper(rest) => {
+            Some("razorpay")
+        }
         Some(("pay", rest)) if rest.len() == 26 && is_base32(rest) => Some("checkout"),
         Some(("int", rest)) if rest.len() >= 16 => Some("airwallex"),
         None if id.bytes().all(is_upper) && has_upper(id) => match id.len() {

@@ -203,8 +203,11 @@ impl Discovery {
         if self.related.unpaid_orders.is_none() {
             candidates.extend(mapped(LinkColumn::Payment, "id"));
             candidates.extend(mapped(LinkColumn::Key, "provider_key"));
+            // Some providers find a charge by our reference, which is then stored as their id too.
             let tokens = table.columns.iter().filter(|column| {
-                payments.role_of(&column.name).is_none() && identity::may_be_token(table, column)
+                let role = payments.role_of(&column.name);
+                role.is_none_or(|role| role == "provider_ref")
+                    && identity::may_be_token(table, column)
             });
             candidates.extend(tokens.map(|column| {
                 (

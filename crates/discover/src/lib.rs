@@ -36,6 +36,7 @@ mod row;
 mod sample;
 mod shards;
 mod states;
+mod stored_ids;
 mod total;
 mod values;
 pub mod write;

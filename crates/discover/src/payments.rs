@@ -2,6 +2,7 @@
 
 use super::catalogue::{Column, Kind, Table};
 use super::evidence::Certainty::{self, Sure, Unsure};
+use super::evidence::choose;
 use super::lexicon::Sense as S;
 use super::names::{senses, words};
 use super::proposal::Relation;
@@ -73,6 +74,7 @@ pub(super) fn columns(table: &Table, certainty: Certainty) -> Relation {
             &roles::CUSTOMER,
         ],
     );
+    prefer_the_providers_column(&mut relation, table);
     // A service may give its own rows ids that look like the provider's, so these count only if nothing else does.
     let has_sure_id = relation
         .get("provider_ref")
@@ -82,6 +84,29 @@ pub(super) fn columns(table: &Table, certainty: Certainty) -> Relation {
     }
     relation.remove("key");
     relation
+}
+
+/// Beside `provider_reference`, a plain `reference` or `external_id` is the one that we send.
+fn prefer_the_providers_column(payments: &mut Relation, table: &Table) {
+    let Some(plain) = payments.column("provider_ref").map(str::to_owned) else {
+        return;
+    };
+    let is_plain = |sense: &Option<S>| matches!(sense, Some(S::Reference | S::External | S::Id));
+    let has_ids = table.column(&plain).is_some_and(|one| table.holds_ids(one));
+    if has_ids || !senses(&plain).iter().all(is_plain) {
+        return;
+    }
+    let is_ruled_out = |column: &&Column| {
+        let name = senses(&column.name);
+        payments.role_of(&column.name).is_some()
+            || !name.contains(&Some(S::Provider))
+            || !matches!(name.last(), Some(Some(S::Reference | S::Id)))
+    };
+    let ruled_out = table.columns.iter().filter(is_ruled_out);
+    let taken: Vec<&str> = ruled_out.map(|column| column.name.as_str()).collect();
+    if let Some((column, certainty)) = choose(&roles::PROVIDER_REF, table, &taken) {
+        payments.set("provider_ref", Source::One(column.name.clone()), certainty);
+    }
 }
 
 /// Replaces a row number by the id that the application shows and sends.

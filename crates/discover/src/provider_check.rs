@@ -29,6 +29,7 @@ pub async fn from_provider(
         Ok(provider) => provider,
         Err(why) => return not_asked(format!("{why}. Correct that and run init again")),
     };
+    inspector.find_stored_ids(found, &provider).await;
     let sample = inspector.sample_paid(found).await;
     let payments = sample.payments();
     if payments.is_empty() {
@@ -43,6 +44,12 @@ pub async fn from_provider(
     }
     let (asked, known) = (charges.len(), charges.iter().flatten().count());
     if known == 0 {
+        let mut reasons = payments
+            .iter()
+            .map(|one| adapter.unsupported_id(&one.provider_ref));
+        if let Some(Some(why)) = reasons.next().filter(|_| reasons.all(|why| why.is_some())) {
+            return not_asked(why.trim_end_matches('.').to_owned());
+        }
         return not_asked(format!(
             "the provider found none of {asked} recent paid payments. Check that the API key \
              is for the right account and mode"

@@ -202,7 +202,14 @@ fn usual(default: &str) -> Vec<(String, Option<MappedState>)> {
 
 /// The state of each word, in the order given; `None`: it could be anything.
 pub fn states(status_words: &[String]) -> Vec<Option<MappedState>> {
-    let meanings: Vec<Option<Meaning>> = status_words.iter().map(|word| meaning(word)).collect();
+    // WooCommerce is processing an order once it is paid. Its plain statuses are told by `on-hold`.
+    let has_on_hold = status_words.iter().any(|word| word == "on-hold");
+    let meaning_here = |word: &String| match word.as_str() {
+        "wc-processing" => Some(Is(MappedState::Succeeded)),
+        "processing" if has_on_hold => Some(Is(MappedState::Succeeded)),
+        word => meaning(word),
+    };
+    let meanings: Vec<Option<Meaning>> = status_words.iter().map(meaning_here).collect();
     let has_end = meanings.contains(&Some(Is(MappedState::Succeeded)));
     let state = |meaning: Option<Meaning>| match (meaning?, has_end) {
         (Is(state), _) => Some(state),
@@ -314,6 +321,13 @@ mod tests {
             [None, None, None],
             "could be anything"
         );
+    }
+
+    #[test]
+    fn processing_means_paid_only_in_woocommerce() {
+        assert_eq!(states_in("wc-processing"), [Some(Succeeded)]);
+        assert_eq!(states_in("on-hold processing"), [Open, Succeeded].map(Some));
+        assert_eq!(states_in("pending processing"), [Open, Open].map(Some));
     }
 
     #[test]

@@ -1,0 +1,102 @@
+//! `init` asks the provider which columns hold its ids. The tables have what WooCommerce plugins store.
+
+use serde_json::{Value, json};
+
+use super::recovery::{assert_has_lines, init, service};
+use crate::support::command::Place;
+use crate::support::http::{MockServer, Request, Response};
+
+const MADE: i64 = 1_764_511_200;
+
+/// Orders 1001 to 1006 are paid. Order 1007 is pending, and has only the id of its checkout.
+fn orders(checkout_column: &str, charge: &str, checkout: &str) -> String {
+    format!(
+        "CREATE TABLE wc_orders (id bigint PRIMARY KEY, status text, currency text, total_amount numeric(26, 8),
+           transaction_id text, {checkout_column} text, date_created_gmt timestamptz);
+         INSERT INTO wc_orders
+         SELECT n, CASE n WHEN 1007 THEN 'wc-pending' ELSE 'wc-completed' END, 'INR', n,
+           CASE WHEN n < 1007 THEN '{charge}' || n END, '{checkout}' || n, to_timestamp({MADE} + n)
+         FROM generate_series(1001, 1007) n"
+    )
+}
+
+fn number_in(path: &str) -> Option<i64> {
+    let digits: String = path.chars().filter(char::is_ascii_digit).collect();
+    let number = digits.get(digits.len().checked_sub(4)?..)?.parse().ok();
+    number.filter(|number| (1001..=1007).contains(number))
+}
+
+/// The customer pays a fee of 2 rupees, and the receipt of each order is the shop's order id.
+fn razorpay(request: &Request) -> Response {
+    let payment = |n: i64| {
+        json!({"id": format!("pay_Ug2cLn8Ws4{n}"), "order_id": format!("order_Ug2bQe5Jr7{n}"), "status": "captured",
+            "amount": n * 100 + 200, "fee": 200, "currency": "INR", "created_at": MADE + n + 20})
+    };
+    let list = |items: Vec<Value>| json!({"count": items.len(), "items": items});
+    let order = |n: i64| {
+        json!({"id": format!("order_Ug2bQe5Jr7{n}"), "amount": n * 100, "receipt": n.to_string(),
+            "payments": list(vec![payment(n)])})
+    };
+    let path = request.path.as_str();
+    let body = match (path, number_in(path)) {
+        ("/v1/payments", _) => list((1001..=1007).map(payment).collect()),
+        ("/v1/orders", _) => {
+            let receipt = request.query.get("receipt").and_then(number_in);
+            list(receipt.map(order).into_iter().collect())
+        }
+        (_, None) => list(Vec::new()),
+        (_, Some(n)) if path.ends_with("/payments") => list(vec![payment(n)]),
+        (_, Some(n)) if path.starts_with("/v1/orders/") => order(n),
+        (_, Some(n)) => payment(n),
+    };
+    (200, body)
+}
+
+fn with_section(place: Place, provider: &str, settings: &str, server: &MockServer) -> Place {
+    let address = server.url();
+    let section = format!(
+        "[providers.{provider}]\nbase_url = '{address}'\nsecret_env = 'SECRET'\n{settings}"
+    );
+    place.file("unstuck.toml", &section)
+}
+
+fn triage(place: &Place, order: &str) -> Value {
+    let ran = place.run(&["triage", order, "--lookup", "--json"]);
+    serde_json::from_str(&ran.output).unwrap_or_else(|_| panic!("{ran:?}"))
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_stuck_row_is_found_by_the_column_of_its_checkout() {
+    let tables = orders("razorpay_order_id", "pay_Ug2cLn8Ws4", "order_Ug2bQe5Jr7");
+    let (_database, place) = service(&tables).await;
+    let server = MockServer::start(razorpay).await;
+    let place = with_section(place, "razorpay", "user_env = 'KEY_ID'", &server)
+        .with("SECRET", "made-up-secret")
+        .with("KEY_ID", "rzp_live_madeUp");
+    assert_has_lines(
+        &init(&place),
+        r#"provider_ref = { sql = "coalesce(nullif(transaction_id::text, ''), nullif(razorpay_order_id::text, ''))" }"#,
+    );
+    assert_eq!(triage(&place, "1004")["verdict"], "charged_once");
+    let stuck = triage(&place, "1007");
+    assert_eq!(stuck["verdict"], "paid_not_recorded", "{stuck}");
+    assert_eq!(stuck["orders"][0]["taken"], json!({"INR": 100_700}));
+    let page = place.run(&["triage", "1007", "--lookup"]).output;
+    let link = "https://dashboard.razorpay.com/app/payments/pay_Ug2cLn8Ws41007";
+    assert!(page.contains(link), "{page}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn without_a_provider_its_own_column_is_preferred_to_a_plain_reference() {
+    for (plain, own) in [
+        ("reference", "provider_reference"),
+        ("external_id", "xendit_invoice_id"),
+    ] {
+        let tables = format!(
+            "CREATE TABLE payments (id serial PRIMARY KEY, order_id int, {plain} text UNIQUE, {own} text, status text,
+               amount numeric(14, 2), currency text, created_at timestamptz)"
+        );
+        let (_database, place) = service(&tables).await;
+        assert_has_lines(&init(&place), &format!("provider_ref = \"{own}\""));
+    }
+}
