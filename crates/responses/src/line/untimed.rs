@@ -4,9 +4,7 @@
 //! Both are read word by word from the left. A request target has no spaces, so a client cannot supply
 //! a status.
 
-use super::{Entry, Fault, Response, Zone, parse_status, path_of, time};
-
-const METHODS: [&str; 7] = ["GET", "HEAD", "POST", "PUT", "PATCH", "DELETE", "OPTIONS"];
+use super::{Entry, Fault, Response, Zone, parse_status, path_of, shortened, time};
 
 /// The levels with which uvicorn begins its own messages.
 const UVICORN_LEVELS: [&str; 4] = ["DEBUG:", "INFO:", "WARNING:", "ERROR:"];
@@ -31,12 +29,13 @@ pub(super) fn parse(line: &str, zone: Option<Zone>) -> Option<Result<Entry, Faul
             }
             _ => return None,
         };
-        let status = parse_status(status).filter(|_| METHODS.contains(&method))?;
+        let is_method = !method.is_empty() && method.bytes().all(|byte| byte.is_ascii_uppercase());
+        let status = parse_status(status).filter(|_| is_method)?;
         let response = |at| {
             Entry::Response(Response {
                 at,
                 status,
-                method: Some(method.to_owned()),
+                method: Some(shortened(method)),
                 path: Some(path_of(target)),
                 key: None,
                 scope: None,
