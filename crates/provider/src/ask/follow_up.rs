@@ -18,9 +18,12 @@ use crate::template::Values;
 /// fields and states can refer to it.
 const FOLLOW_UP: &str = "follow_up";
 
+/// After this many requests of one look-up, the charges of other customers are no longer read.
+const MOST_REQUESTS_FOR_OTHERS: usize = 30;
+
 impl Asking<'_> {
-    /// Replaces an abridged item by the whole object. One without an id of ours stays as it is,
-    /// because it can never decide a payment.
+    /// Replaces an abridged item by the whole object. One without an id of ours can never decide a
+    /// payment, so it is read only to learn an id that another row may store.
     pub(super) async fn reread(
         &self,
         listed: Charge,
@@ -33,6 +36,12 @@ impl Asking<'_> {
         let whole = match self.known.values().find(|one| one.refs.contains(id)) {
             Some(known) => Some(known.clone()),
             None if listed.carries_an_id_of(query) => self.by_id(id, steps).await?,
+            None if self.may_be_stored_by_another_id(&listed, query, steps) => {
+                let Ok(Some(whole)) = self.by_id(id, steps).await else {
+                    return Ok(listed);
+                };
+                Some(whole)
+            }
             None => return Ok(listed),
         };
         let unknown = || {
@@ -41,6 +50,21 @@ impl Asking<'_> {
             ))
         };
         Ok(whole.ok_or_else(unknown)?.joined_with(&listed))
+    }
+
+    /// Whether only the whole object can show whose a listed item is: the shop has no links, and stores
+    /// the ids of main objects, which the list lacks. PayPal lists captures and not orders.
+    fn may_be_stored_by_another_id(
+        &self,
+        listed: &Charge,
+        query: &Query,
+        steps: &[LookupStep],
+    ) -> bool {
+        query.provider_ref.is_some()
+            && !listed.object.is_empty()
+            && self.adapter.links.is_empty()
+            && self.adapter.used_objects.is_empty()
+            && steps.len() < MOST_REQUESTS_FOR_OTHERS
     }
 
     /// Sends the follow-up request of a successful charge, and reads the charge again with its result.

@@ -300,3 +300,28 @@ async fn a_checkout_that_never_expires_ends_with_its_declined_payment() {
         "O1 Open"
     );
 }
+
+#[tokio::test]
+async fn a_listed_paypal_capture_gets_the_order_id_that_another_row_may_store() {
+    let capture = |n: u32| json!({"id": format!("C{n}"), "status": "COMPLETED", "amount": usd(), "supplementary_data": {"related_ids": {"order_id": format!("O{n}")}}});
+    let order = |n: u32| json!({"id": format!("O{n}"), "purchase_units": [{"amount": usd(), "payments": {"captures": [capture(n)]}}]});
+    let listed = json!({"transaction_info": {"transaction_id": "C2", "transaction_event_code": "T0006", "transaction_status": "S",
+        "transaction_amount": usd(), "transaction_initiation_date": MADE}});
+    let routes = [
+        ("/orders/O1", 200, order(1)),
+        ("/orders/O2", 200, order(2)),
+        ("/captures/C2", 200, capture(2)),
+        (
+            "?",
+            200,
+            json!({"items": [], "transaction_details": [listed], "total_pages": 1}),
+        ),
+        (
+            "/v2/",
+            404,
+            json!({"details": [{"issue": "INVALID_RESOURCE_ID"}]}),
+        ),
+    ];
+    let evidence = look_up("paypal", &payment(Some("O1")), &routes).await;
+    assert_eq!(summary(&evidence), "O1 Succeeded, O2 Succeeded");
+}
