@@ -269,3 +269,17 @@ async fn what_is_written_can_be_used_at_once_and_stays_as_a_person_changes_it() 
     let check = place.run(&["check"]);
     assert!(check.output.contains('3'), "{check:?}");
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn timestamps_without_a_zone_get_that_of_the_server() {
+    let found = found(
+        "DO $$ BEGIN EXECUTE format('ALTER DATABASE %I SET timezone = %L', current_database(), 'America/Los_Angeles'); END $$;
+         CREATE TABLE payments (id serial PRIMARY KEY, amount_cents int, currency text, status text, created_at timestamp);
+         INSERT INTO payments VALUES (1, 100, 'USD', 'succeeded', now() AT TIME ZONE 'America/Los_Angeles')",
+    )
+    .await;
+    assert_eq!(
+        output(&found.proposal, "payments.time_zone"),
+        "America/Los_Angeles"
+    );
+}

@@ -1,6 +1,7 @@
 //! Look-ups on a shop that has its own ids, metadata names and accounts: PostgreSQL, and the Stripe adapter over HTTP.
 
 mod calibration;
+mod declines;
 mod objects;
 mod ownership;
 
@@ -109,10 +110,14 @@ impl Shop {
 
     /// Looks a payment up, with a provider that has learned nothing yet.
     async fn look_up(&self, number: i32) -> Evidence {
+        self.look_up_at(&self.provider(), number).await
+    }
+
+    async fn look_up_at(&self, provider: &HttpProvider, number: i32) -> Evidence {
         let id = RecordId::new("payment", number.to_string());
         let facts = self.store.record_facts(&id).await.unwrap().unwrap();
         let query = Query::about(&facts.detail, Operator::new("kim"));
-        ask_provider(&self.store, &self.provider(), &[query])
+        ask_provider(&self.store, provider, &[query])
             .await
             .remove(0)
     }

@@ -11,6 +11,7 @@ mod service;
 mod settlement;
 mod triage_answers;
 mod waiting;
+mod writes;
 
 use std::sync::Arc;
 

@@ -92,7 +92,7 @@ BEGIN
   ELSIF t.locked_until > pg_catalog.clock_timestamp() AND NOT unstuck.own_hold(o, t) THEN
     outcome := 'refused';
     why := pg_catalog.format('%s holds the lease until %s and may be working on this payment. Wait until then, and look it up again.',
-      coalesce(t.locked_by, 'Somebody'), pg_catalog.to_char(t.locked_until AT TIME ZONE 'UTC', 'HH24:MI:SS "UTC"'));
+      coalesce(t.locked_by, 'Somebody'), unstuck.shown_time(t.locked_until));
   END IF;
 END
 $body$;
@@ -119,8 +119,8 @@ BEGIN
 END
 $body$;
 
--- Checks the payment that a plan names: it is open, belongs to this key and order, and has the
--- plan's amount.
+-- Checks the payment that a plan names: it belongs to this key and order, and has the plan's amount.
+-- It is open, or already has the plan's result while its record does not.
 CREATE OR REPLACE FUNCTION unstuck.check_payment(o jsonb, t unstuck.target, p_wanted text, OUT outcome text, OUT why text)
 LANGUAGE plpgsql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
@@ -128,7 +128,7 @@ BEGIN
   outcome := 'refused';
   IF t.payment_id IS DISTINCT FROM o -> 'expect' ->> 'payment_id' THEN
     why := 'The payment in the plan does not have this idempotency key. Escalate it.';
-  ELSIF t.payment_id IS NULL AND NOT t.payment_last THEN
+  ELSIF t.payment_id IS NULL AND NOT t.payment_last AND p_wanted NOT IN ('failed', 'fail') THEN
     why := 'This record has no payment row, although the service writes that row first. Escalate it.';
   ELSIF t.payment_id IS NULL AND t.has_orders AND t.order_id IS NULL AND p_wanted IN ('succeeded', 'adopt') THEN
     why := 'Neither the record nor the plan names the order, so a second payment for the order cannot be ruled out. Enter the order.';
@@ -136,7 +136,8 @@ BEGIN
     why := pg_catalog.format('The plan is for order %s, but the record belongs to order %s. Make a new plan.', o -> 'expect' ->> 'order_id', t.order_id);
   ELSIF t.amount IS NULL AND p_wanted IN ('succeeded', 'adopt') THEN
     why := 'Our database stores no amount, and the charge was not made with this record''s provider key. Escalate it.';
-  ELSIF t.payment_status NOT IN ('created', 'pending', 'unknown') THEN
+  ELSIF t.payment_status NOT IN ('created', 'pending', 'unknown') AND (t.record_state = 'open' AND t.payment_status = CASE
+      WHEN p_wanted IN ('succeeded', 'adopt') THEN 'succeeded' WHEN p_wanted NOT IN ('charged', 'hand_back') THEN 'failed' END) IS NOT TRUE THEN
     why := pg_catalog.format('Payment %s is already %s, which is a final state. Open triage.', t.payment_id, t.payment_status);
   ELSIF (p_wanted <> 'failed' OR o -> 'expect' ->> 'amount' IS NOT NULL) AND (unstuck.number(o -> 'expect' ->> 'amount') IS DISTINCT FROM t.amount
       OR o -> 'expect' ->> 'currency' IS DISTINCT FROM t.currency) THEN
@@ -192,7 +193,7 @@ BEGIN
     why := pg_catalog.format('Look-up %s is disputed, so it cannot be proven that nothing was charged. Escalate it.', unstuck.any_disputed(t.scope, t.key));
   ELSIF least(e.started_at, e.at) <= settled OR least(f.started_at, f.at) <= settled THEN
     why := pg_catalog.format('A charge may have been sent as late as %s, and can still appear until %s. Look the payment up again after that.',
-      pg_catalog.to_char(sent AT TIME ZONE 'UTC', 'HH24:MI:SS "UTC"'), pg_catalog.to_char(settled AT TIME ZONE 'UTC', 'HH24:MI:SS "UTC"'));
+      unstuck.shown_time(sent), unstuck.shown_time(settled));
   ELSIF e.at - f.at < interval '1 second' * l.absence_gap_s THEN
     why := pg_catalog.format('Look-ups %s and %s are less than %s s apart. Look the payment up again later.', f.id, e.id, l.absence_gap_s);
   ELSIF e.at - f.at > interval '1 second' * l.absence_gap_max_s THEN
@@ -362,8 +363,9 @@ END
 $body$;
 
 -- Returns the time until which an approval can be used. The approvals of one plan, which have the
--- same requester and reason, stay valid while others of that plan are being given or used. The
--- time limit then applies to the start of a run, and not to each of its payments.
+-- same requester and reason, stay valid while others of that plan are being given. act_window_s
+-- limits the start of a run. Once one approval is used, the others last for approval_wait_s, however
+-- slow the provider is.
 CREATE OR REPLACE FUNCTION unstuck.approval_valid_until(r unstuck.approval_request, d unstuck.approval_decision)
 RETURNS timestamptz
 LANGUAGE sql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $body$
@@ -371,9 +373,9 @@ LANGUAGE sql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $b
     (SELECT x.at FROM unstuck.approval_decision x JOIN unstuck.approval_request q ON q.id = x.request
      WHERE x.at >= d.at AND x.verdict = 'approved' AND q.reason = r.reason AND q.session_role = r.session_role
      ORDER BY x.at DESC LIMIT 1),
-    (SELECT x.at FROM unstuck.approval_use x JOIN unstuck.approval_request q ON q.id = x.request
+    (SELECT 'infinity'::timestamptz FROM unstuck.approval_use x JOIN unstuck.approval_request q ON q.id = x.request
      WHERE x.at >= d.at AND NOT x.break_glass AND q.reason = r.reason AND q.session_role = r.session_role
-     ORDER BY x.at DESC LIMIT 1)
+     LIMIT 1)
   )) END) + interval '1 second' * l.act_window_s
   FROM unstuck.limits l
 $body$;
@@ -426,7 +428,7 @@ BEGIN
   ELSIF r.action <> p_action OR r.scope IS DISTINCT FROM o ->> 'scope' OR r.key IS DISTINCT FROM o ->> 'key'
       OR r.plan_hash IS DISTINCT FROM o ->> 'plan_hash' OR r.version IS DISTINCT FROM o ->> 'version'
       OR r.attempt IS DISTINCT FROM coalesce(unstuck.number(o ->> 'attempt'), -1) OR r.plan -> 'expect' IS DISTINCT FROM o -> 'expect'
-      OR r.plan ->> 'failure_reason' IS DISTINCT FROM o ->> 'failure_reason' THEN
+      OR r.plan ->> 'failure_reason' IS DISTINCT FROM o ->> 'failure_reason' OR r.plan ->> 'mapping' <> unstuck.service_mapping() THEN
     why := pg_catalog.format('Approval %s is for a different plan. Make the plan again and request approval for it.', r.id);
     RETURN;
   ELSIF EXISTS (SELECT 1 FROM unstuck.approval_use u WHERE u.request = r.id) THEN
@@ -450,7 +452,7 @@ BEGIN
     RETURN;
   ELSIF moment < r.at + interval '1 second' * l.break_glass_after_s THEN
     why := pg_catalog.format('An approver has %s s to respond. Break-glass becomes available at %s.', l.break_glass_after_s,
-      pg_catalog.to_char((r.at + interval '1 second' * l.break_glass_after_s) AT TIME ZONE 'UTC', 'HH24:MI:SS "UTC"'));
+      unstuck.shown_time(r.at + interval '1 second' * l.break_glass_after_s));
     RETURN;
   ELSE
     glass := true;
@@ -487,6 +489,7 @@ DECLARE
   glass    boolean := false;
   closed   timestamptz;
   words    text;
+  writing  text;
   moment   timestamptz;
 BEGIN
   payment := t.payment_id;
@@ -498,7 +501,7 @@ BEGIN
   IF outcome IS NULL AND t.worker_life_s > 0 AND pg_catalog.clock_timestamp() <= t.workers_gone_at THEN
     outcome := 'refused';
     why := pg_catalog.format('A worker may still be running until %s, and could overwrite this change. Wait until then, and look the payment up again.',
-      pg_catalog.to_char(t.workers_gone_at AT TIME ZONE 'UTC', 'HH24:MI:SS "UTC"'));
+      unstuck.shown_time(t.workers_gone_at));
   END IF;
   IF outcome IS NULL AND wanted = 'failed' AND coalesce(pg_catalog.btrim(o ->> 'failure_reason'), '') = '' THEN
     outcome := 'refused';
@@ -535,6 +538,9 @@ BEGIN
     outcome := CASE WHEN why IS NOT NULL THEN 'refused' END;
   END IF;
   IF outcome IS NULL THEN
+    SELECT c.order_write, c.outcome, c.why INTO writing, outcome, why FROM unstuck.check_order(o, t, p_action) c;
+  END IF;
+  IF outcome IS NULL THEN
     -- No approval limit applies to an amount that is known only from the charge, so it counts as
     -- large.
     SELECT c.approval, c.glass, c.outcome, c.why INTO approval, glass, outcome, why FROM unstuck.check_approval(o, p_action, stored) c;
@@ -554,7 +560,7 @@ BEGIN
   END;
   -- The service may know the charge by another of its ids, which is the one that its webhooks look
   -- for.
-  SELECT f.why, f.payment INTO why, payment FROM unstuck.finish(o, t, p_action, coalesce(t.provider_ref, t.stored_ref, ref), words, approval, moment) f;
+  SELECT f.why, f.payment INTO why, payment FROM unstuck.finish(o, t, p_action, coalesce(t.provider_ref, t.stored_ref, ref), words, approval, moment, writing) f;
   outcome := 'done';
   IF glass THEN
     why := pg_catalog.concat_ws('; ', pg_catalog.format('BREAK GLASS, incident %s: no approver had decided request %s', pg_catalog.btrim(o ->> 'incident'), approval), why);
@@ -625,7 +631,7 @@ BEGIN
     INSERT INTO unstuck.approval_use (request, at, break_glass, intent_id) VALUES (approval, moment, false, unstuck.number(o ->> 'intent'));
     given := unstuck.give_back(o, t, approval, moment, until);
     outcome := 'done';
-    why := pg_catalog.format('request %s, which the service can claim until %s', given, pg_catalog.to_char(until AT TIME ZONE 'UTC', 'HH24:MI:SS "UTC"'));
+    why := pg_catalog.format('request %s, which the service can claim until %s', given, unstuck.shown_time(until));
     data := pg_catalog.jsonb_build_object('resume_id', given, 'not_after', until, 'approval', approval,
       'proof', pg_catalog.jsonb_build_array(o -> 'proof_id', o -> 'evidence_id'));
   END IF;
@@ -660,7 +666,7 @@ BEGIN
       why := 'The plan does not match its hash. Make a new plan.';
     ELSIF parts ->> 0 IS DISTINCT FROM o ->> 'scope' OR parts ->> 1 IS DISTINCT FROM o ->> 'key' OR parts ->> 2 IS DISTINCT FROM o ->> 'version'
         OR parts ->> 3 IS DISTINCT FROM coalesce(o ->> 'attempt', '?') OR parts ->> 4 IS DISTINCT FROM word OR parts ->> 5 IS DISTINCT FROM o ->> 'environment'
-        OR parts ->> 6 IS DISTINCT FROM o ->> 'operator' OR plan -> 'expect' IS DISTINCT FROM o -> 'expect' THEN
+        OR parts ->> 6 IS DISTINCT FROM o ->> 'operator' OR plan -> 'expect' IS DISTINCT FROM o -> 'expect' OR plan ->> 'mapping' IS DISTINCT FROM o ->> 'mapping' THEN
       why := 'The plan does not match the requested action. Make a new plan.';
     ELSIF word = 'hand_back' AND t.locked_until > moment THEN
       why := 'Your hold on this record would block the recoverer. Release it, look the payment up again, and repeat the request.';
@@ -698,7 +704,7 @@ BEGIN
         o ->> 'operator', session_user, o ->> 'reason', nullif(o ->> 'ticket', ''), until, unstuck.number(o ->> 'intent'))
       RETURNING id INTO given;
     outcome := 'done';
-    why := pg_catalog.format('request %s is waiting for approval until %s', given, pg_catalog.to_char(until AT TIME ZONE 'UTC', 'HH24:MI:SS "UTC"'));
+    why := pg_catalog.format('request %s is waiting for approval until %s', given, unstuck.shown_time(until));
     data := pg_catalog.jsonb_build_object('request_id', given, 'expires_at', until);
   END IF;
 END

@@ -1,14 +1,25 @@
 -- Storing decisions, carrying them out, and ending them.
 
--- The values of the placeholders in [finish] that do not depend on the service's column types.
-CREATE OR REPLACE FUNCTION unstuck.write_values(o jsonb, t unstuck.target, p_at timestamptz) RETURNS jsonb
-LANGUAGE sql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
+-- Why an unclaimed decision can no longer be carried out, or NULL. An application may answer its step by refunding the charge or by
+-- removing the checkout. get_requests.sql applies the same conditions.
+CREATE OR REPLACE FUNCTION unstuck.decision_obstacle(d unstuck.decision) RETURNS text
+LANGUAGE plpgsql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
-  SELECT pg_catalog.jsonb_build_object('scope', t.scope, 'key', t.key, 'amount_minor', t.amount, 'currency', t.currency,
-    'currency_lower', pg_catalog.lower(t.currency), 'provider', t.provider, 'actor', 'operator:' || (o ->> 'operator'), 'now', p_at)
+DECLARE
+  in_rows text := unstuck.service_obstacle(d);
+BEGIN
+  IF in_rows IS NOT NULL THEN
+    RETURN CASE WHEN unstuck.service_hidden() IS NULL THEN in_rows END;
+  END IF;
+  RETURN (
+    SELECT 'the charge was refunded' FROM unstuck.evidence e, pg_catalog.jsonb_array_elements(e.observed) AS h(one)
+    WHERE d.action = 'adopt' AND e.scope = d.scope AND e.key = d.key AND e.id > d.evidence_id
+      AND h.one ->> 'class' IN ('reversed', 'refunding', 'charged_back') AND d.provider_ref = ANY (unstuck.refs(h.one))
+    LIMIT 1);
+END
 $body$;
 
--- Closes decisions that are fulfilled or expired. An unclaimed decision is finished when the rows
+-- Closes decisions that are fulfilled, impossible or expired. An unclaimed decision is finished when the rows
 -- agree with it, whoever changed them. That is checked for this operation and for the ten that have
 -- waited longest. A claimed retry that expires keeps its worker's name, because it may have
 -- charged. The caller must have locked the audit log.
@@ -17,17 +28,20 @@ LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
 DECLARE
   d     unstuck.decision;
-  story text := 'the rows agree with the decision';
+  ended text;
+  story text;
 BEGIN
   FOR d IN
     SELECT x.* FROM unstuck.decision x WHERE x.scope = p_scope AND x.key = p_key AND x.state = 'open'
     UNION
     (SELECT x.* FROM unstuck.decision x WHERE x.state = 'open' ORDER BY x.id LIMIT 10)
   LOOP
-    IF unstuck.service_agrees(d) THEN
-      UPDATE unstuck.decision x SET state = 'finished', state_at = pg_catalog.clock_timestamp(), detail = story WHERE x.id = d.id;
+    ended := CASE WHEN unstuck.service_agrees(d) THEN 'finished' ELSE 'refused' END;
+    story := CASE ended WHEN 'finished' THEN 'the rows agree with the decision' ELSE unstuck.decision_obstacle(d) END;
+    IF story IS NOT NULL THEN
+      UPDATE unstuck.decision x SET state = ended, state_at = pg_catalog.clock_timestamp(), detail = story WHERE x.id = d.id;
       PERFORM unstuck.append('event', pg_catalog.jsonb_build_object('action', 'decision_closed', 'scope', d.scope, 'key', d.key, 'plan_hash', d.plan_hash),
-        'finished', story, NULL, pg_catalog.jsonb_build_object('resume_id', d.id, 'decision', d.action));
+        ended, story, NULL, pg_catalog.jsonb_build_object('resume_id', d.id, 'decision', d.action));
     END IF;
   END LOOP;
   FOR d IN SELECT x.* FROM unstuck.decision x WHERE x.state IN ('open', 'taken') AND x.not_after < pg_catalog.clock_timestamp() LOOP
@@ -65,36 +79,33 @@ $body$;
 -- Finishes an operation that passed every check. It writes what [finish] declares, or leaves the
 -- decision to the service. `payment` is the payment's id, also if the row was just inserted.
 CREATE OR REPLACE FUNCTION unstuck.finish(
-  o jsonb, t unstuck.target, p_action text, p_ref text, p_words text, p_approval bigint, p_at timestamptz, OUT why text, OUT payment text
+  o jsonb, t unstuck.target, p_action text, p_ref text, p_words text, p_approval bigint, p_at timestamptz, p_order_write text,
+  OUT why text, OUT payment text
 )
 LANGUAGE plpgsql SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
 DECLARE
   step  text := CASE p_action WHEN 'adopt' THEN 'adopt' ELSE 'fail' END;
   until timestamptz := p_at + (SELECT interval '1 second' * l.resume_life_s FROM unstuck.limits l);
-  after unstuck.target;
 BEGIN
   payment := t.payment_id;
   IF p_action = 'adopt' AND t.paid_once AND EXISTS (
-    SELECT 1 FROM unstuck.decision d WHERE d.order_id = t.order_id AND d.action = 'adopt' AND d.state IN ('open', 'taken') AND (d.scope, d.key) <> (t.scope, t.key)
+    SELECT 1 FROM unstuck.decision d
+    WHERE d.action = 'adopt' AND d.state IN ('open', 'taken') AND (d.scope, d.key) <> (t.scope, t.key) AND CASE
+      WHEN d.order_id = t.order_id THEN true
+      WHEN pg_catalog.lower(d.order_id) = pg_catalog.lower(t.order_id) THEN (unstuck.service_standing(t) ->> 'order_ignores_case')::boolean
+    END
   ) THEN
     RAISE EXCEPTION 'another charge of order % is waiting to be recorded', t.order_id USING ERRCODE = 'unique_violation', TABLE = 'decision';
   END IF;
   IF NOT unstuck.service_writes(t, step) THEN
     why := pg_catalog.format('decision %s is stored and is waiting for your service, until %s',
-      unstuck.decide(o, t, p_action, p_ref, p_words, p_approval, p_at, until, 'service'), pg_catalog.to_char(until AT TIME ZONE 'UTC', 'HH24:MI:SS "UTC"'));
+      unstuck.decide(o, t, p_action, p_ref, p_words, p_approval, p_at, until, 'service'), unstuck.shown_time(until));
     RETURN;
   END IF;
-  payment := unstuck.service_write(t, step, unstuck.write_values(o, t, p_at) || pg_catalog.jsonb_build_object('ref', p_ref, 'reason', p_words,
+  payment := unstuck.write(o, t, step, p_at, pg_catalog.jsonb_build_object('ref', p_ref, 'reason', p_words, 'order_write', p_order_write,
     'outcome', CASE p_action WHEN 'adopt' THEN 'adopted' WHEN 'fail' THEN 'failed' WHEN 'reverse' THEN 'reversed' ELSE 'not charged' END));
-  after := unstuck.service_target(t.scope, t.key, NULL);
-  IF after.has_payment THEN
-    after := unstuck.service_target(t.scope, t.key, payment);
-  END IF;
-  IF after.record_state = 'open' OR after.payment_status <> ALL (CASE step WHEN 'adopt' THEN '{succeeded}' ELSE '{failed,refunded}' END::text[]) THEN
-    RAISE EXCEPTION 'after the writes of [finish.%] the record would be % and the payment %. Make that section set a finished status, and install again',
-      step, coalesce(after.record_state, 'missing'), coalesce(after.payment_status, 'missing');
-  END IF;
+  PERFORM unstuck.require_served(t, step, payment);
   t.payment_id := payment;
   PERFORM unstuck.decide(o, t, p_action, p_ref, p_words, p_approval, p_at, p_at, 'function');
 END

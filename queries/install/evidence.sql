@@ -311,7 +311,8 @@ END
 $body$;
 
 -- Ends a call whose change was rolled back. If the audit log is busy too, the result is returned
--- without being logged. A value that does not fit is reported as a refusal.
+-- without being logged. A value that does not fit is reported as a refusal. For the state UN001,
+-- p_table is the reason for the refusal.
 CREATE OR REPLACE FUNCTION unstuck.answer_conflict(
   o jsonb, p_fits boolean, p_state text, p_table text,
   OUT outcome text, OUT why text, OUT log_id bigint, OUT version text, OUT read_back jsonb
@@ -323,6 +324,9 @@ BEGIN
   IF p_state = '23505' AND p_table = 'action_log' THEN
     why := 'This intent was closed in the meantime, so nothing was changed. Reload the record and make a new plan.';
     RETURN;
+  ELSIF p_state = 'UN001' THEN
+    outcome := 'refused';
+    why := p_table || ' Nothing was changed.';
   ELSIF p_state = '23505' AND p_table = 'decision' THEN
     outcome := 'refused';
     why := 'A decision about this payment, its order or its charge is already open or was carried out. Nothing was changed. Reload the record.';
@@ -368,6 +372,9 @@ BEGIN
     END IF;
     PERFORM unstuck.lock_log();
     SELECT c.fits, c.outcome, c.why INTO fits, outcome, why FROM unstuck.check_intent(o, p_action) c;
+    IF outcome IS NULL AND p_action NOT IN ('note', 'hand_over', 'dispute', 'refuse', 'withdraw') THEN
+      SELECT c.outcome, c.why INTO outcome, why FROM unstuck.check_installation(o) c;
+    END IF;
     IF outcome IS NULL THEN
       PERFORM unstuck.close_decisions(o ->> 'scope', o ->> 'key');
       SELECT s.outcome, s.why, s.payment, s.data INTO outcome, why, payment, data FROM unstuck.step(o, p_action) s;
@@ -375,8 +382,9 @@ BEGIN
     SELECT a.outcome, a.why, a.log_id, a.version, a.read_back INTO outcome, why, log_id, version, read_back
       FROM unstuck.answer(o, fits, outcome, outcome, why, payment, data) a;
     read_back := coalesce(data, '{}'::jsonb) || coalesce(read_back, '{}'::jsonb);
-  EXCEPTION WHEN serialization_failure OR deadlock_detected OR lock_not_available OR unique_violation OR data_exception THEN
+  EXCEPTION WHEN serialization_failure OR deadlock_detected OR lock_not_available OR unique_violation OR data_exception OR SQLSTATE 'UN001' THEN
     GET STACKED DIAGNOSTICS state = RETURNED_SQLSTATE, broken = TABLE_NAME;
+    broken := CASE state WHEN 'UN001' THEN SQLERRM ELSE broken END;
     SELECT c.fits INTO fits FROM unstuck.check_intent(o, p_action) c;
     SELECT a.outcome, a.why, a.log_id, a.version, a.read_back INTO outcome, why, log_id, version, read_back
       FROM unstuck.answer_conflict(o, fits, state, broken) a;

@@ -87,13 +87,13 @@ BEGIN
   ELSIF moment < ends AND until > edge THEN
     why := pg_catalog.format('The provider may forget the key at %s, so a hold must end before %s. Resume the record, or escalate it.',
       pg_catalog.to_char(ends AT TIME ZONE 'UTC', 'YYYY-MM-DD HH24:MI "UTC"'),
-      pg_catalog.to_char(edge AT TIME ZONE 'UTC', 'HH24:MI "UTC"'));
+      unstuck.shown_time(edge));
   ELSIF renews AND (unstuck.last_hold(t.scope, t.key)).data ? 'renewed' THEN
     why := 'This hold was already renewed once. Release the record, or resume it.';
   ELSE
     outcome := 'done';
     IF unstuck.service_writes(t, 'hold') THEN
-      PERFORM unstuck.service_write(t, 'hold', unstuck.write_values(o, t, moment) || pg_catalog.jsonb_build_object('until', until, 'outcome', 'held'));
+      PERFORM unstuck.write(o, t, 'hold', moment, pg_catalog.jsonb_build_object('until', until, 'outcome', 'held'));
       -- The column may store the time with less precision.
       t := unstuck.service_target(t.scope, t.key, NULL);
       data := pg_catalog.jsonb_build_object('attempt', t.attempt, 'until', t.locked_until);
@@ -130,7 +130,7 @@ BEGIN
     why := 'Nobody holds this record, so there is nothing to release.';
   ELSE
     IF (hold.data ? 'advisory') IS NOT TRUE AND unstuck.service_writes(t, 'release') THEN
-      PERFORM unstuck.service_write(t, 'release', unstuck.write_values(o, t, moment) || pg_catalog.jsonb_build_object('until', moment, 'outcome', 'released'));
+      PERFORM unstuck.write(o, t, 'release', moment, pg_catalog.jsonb_build_object('until', moment, 'outcome', 'released'));
     END IF;
     outcome := 'done';
   END IF;

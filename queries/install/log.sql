@@ -283,6 +283,14 @@ BEGIN
 END
 $body$;
 
+-- A time for a message, with its date unless that is today's.
+CREATE OR REPLACE FUNCTION unstuck.shown_time(p_at timestamptz) RETURNS text
+LANGUAGE sql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
+AS $body$
+  SELECT pg_catalog.to_char(p_at AT TIME ZONE 'UTC',
+    CASE WHEN (p_at AT TIME ZONE 'UTC')::date = (pg_catalog.now() AT TIME ZONE 'UTC')::date THEN '' ELSE 'YYYY-MM-DD ' END || 'HH24:MI:SS "UTC"')
+$body$;
+
 -- Hashes a list of texts, each with its length, in the same way as the console.
 CREATE OR REPLACE FUNCTION unstuck.plan_hash(p_parts jsonb) RETURNS text
 LANGUAGE sql IMMUTABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp

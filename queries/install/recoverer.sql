@@ -9,7 +9,7 @@ LANGUAGE sql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp
 AS $body$
   SELECT w.id, w.action, w.scope, w.key, greatest(w.attempt, 0), w.payment_id, w.order_id, w.provider_ref, w.amount, w.currency, w.words, w.version, w.not_after
   FROM (SELECT d.*, d AS whole FROM unstuck.decision d WHERE d.state = 'open' AND d.not_after > pg_catalog.clock_timestamp() ORDER BY d.id OFFSET 0) w
-  WHERE NOT unstuck.service_agrees(w.whole)
+  WHERE NOT unstuck.service_agrees(w.whole) AND unstuck.decision_obstacle(w.whole) IS NULL
   LIMIT 50
 $body$;
 
@@ -97,11 +97,17 @@ BEGIN
     IF d.state <> 'open' AND (d.state <> 'expired' OR d.worker IS NOT NULL) THEN
       why := pg_catalog.format('Decision %s is already %s%s.', d.id, d.state, ' by ' || d.worker);
     ELSIF moment > d.not_after THEN
-      why := pg_catalog.format('Decision %s could only be claimed until %s.', d.id, pg_catalog.to_char(d.not_after AT TIME ZONE 'UTC', 'HH24:MI:SS "UTC"'));
+      why := pg_catalog.format('Decision %s could only be claimed until %s.', d.id, unstuck.shown_time(d.not_after));
+    ELSIF unstuck.service_hidden() IS NOT NULL THEN
+      why := (unstuck.check_installation('{}')).why;
     ELSIF t.scope IS NULL OR t.payment_id IS DISTINCT FROM d.payment_id OR t.status <> 'processing' OR d.version NOT IN (t.version, t.content_version) THEN
       why := 'The payment''s row changed after the decision was made. It has another attempt, is done, or was written again.';
     ELSIF unstuck.any_disputed(d.scope, d.key) IS NOT NULL AND d.action <> 'adopt' THEN
       why := pg_catalog.format('Look-up %s is disputed, so a person must decide about this payment. Nothing may be charged.', unstuck.any_disputed(d.scope, d.key));
+    ELSIF unstuck.decision_obstacle(d) IS NOT NULL THEN
+      why := pg_catalog.format('Decision %s has ended, because %s.', d.id, unstuck.decision_obstacle(d));
+    ELSIF d.action = 'adopt' AND (unstuck.check_order('{}', t, 'adopt')).outcome IS NOT NULL THEN
+      why := (unstuck.check_order('{}', t, 'adopt')).why;
     ELSIF d.action = 'hand_back' AND unstuck.service_paid_by(t) IS NOT NULL THEN
       why := pg_catalog.format('Payment %s has already paid the order. Nothing may be charged.', unstuck.service_paid_by(t));
     ELSIF t.locked_until > moment THEN

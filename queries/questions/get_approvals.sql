@@ -2,8 +2,8 @@
 -- complete plan.
 -- $1 bigint: the row limit; $2, $3 text: only those of this scope and key, or NULL for all.
 -- $4 text: only those whose reason ends with this text, which names a plan, or NULL.
--- The approvals of one plan stay valid while others of that plan are being given or used, as in
--- unstuck.approval_valid_until.
+-- The approvals of one plan stay valid while others of that plan are being given, and once its run
+-- has begun, as in unstuck.approval_valid_until.
 -- attempt: NULL if the schema does not count attempts (-1).
 -- state: waiting, approved (usable until act_until), refused, withdrawn, expired (no decision in
 -- time), lapsed (approved but not used in time) or used.
@@ -34,9 +34,9 @@ LEFT JOIN LATERAL (
     (SELECT x.at FROM unstuck.approval_decision x JOIN unstuck.approval_request q ON q.id = x.request
      WHERE x.at >= d.at AND x.verdict = 'approved' AND q.reason = r.reason AND q.session_role = r.session_role
      ORDER BY x.at DESC LIMIT 1),
-    (SELECT x.at FROM unstuck.approval_use x JOIN unstuck.approval_request q ON q.id = x.request
+    (SELECT 'infinity'::timestamptz FROM unstuck.approval_use x JOIN unstuck.approval_request q ON q.id = x.request
      WHERE x.at >= d.at AND NOT x.break_glass AND q.reason = r.reason AND q.session_role = r.session_role
-     ORDER BY x.at DESC LIMIT 1)
+     LIMIT 1)
   )) END) + interval '1 second' * l.act_window_s AS until
   WHERE d.verdict = 'approved'
   OFFSET 0

@@ -1,5 +1,6 @@
 -- One operation in full: its record, its payment and the other payments of its order.
--- $1 text: scope; $2 text: key; $3 text: the order as a person or the provider named it, for an operation whose rows name none.
+-- $1 text: scope; $2 text: key; $3 text: the order as a person or the provider named it, for an operation whose rows name none;
+-- $4 text: the payment that the provider's charge names, for a key with several payment rows.
 -- last_attempt_at is the last time a charge may have been sent: the latest charge call, or the
 -- latest lease taken by anybody but an operator.
 -- worker_lease is the lease in the service's own rows, regardless of any hold.
@@ -20,7 +21,11 @@ shown_payment AS (
     WHERE i.id_raw = {(SELECT d.payment_id FROM decided d WHERE d.state = 'finished') as payments.id} AND NOT EXISTS (SELECT 1 FROM own_payments o)
 -- end
   ) p
-  ORDER BY p.urgency, p.created_at DESC, p.id_raw
+  ORDER BY (p.id = $4::text AND p.is_unfinished) IS NOT TRUE,
+    -- A row that a retry left open is a payment of its own only if it was sent with another provider key.
+    (p.is_succeeded AND ((SELECT k.is_open FROM own_key k)
+      OR NOT EXISTS (SELECT 1 FROM own_payments u WHERE u.is_unfinished AND u.provider_key <> p.provider_key))) IS NOT TRUE,
+    p.urgency, p.created_at DESC, p.id_raw
   LIMIT 1
 ),
 line AS MATERIALIZED (
@@ -28,6 +33,7 @@ line AS MATERIALIZED (
     nullif(coalesce(k.provider_key, pay.provider_key), '') AS provider_key,
     greatest(k.created_at, k.locked_at, pay.locked_at, called.last_at, taken.last_at) AS last_attempt_at,
     lease.until AS worker_lease, k.is_open IS TRUE AS has_open_record, pay.step_columns,
+    k.is_done IS TRUE AS is_record_done, CASE WHEN k.is_failed IS NOT TRUE THEN k.expires_at END AS expires_at,
   {record_columns}
   FROM own_key k
   FULL JOIN shown_payment pay ON true
@@ -36,7 +42,7 @@ line AS MATERIALIZED (
 ),
 -- The entries from here on name no row of the query around them, so each shard can answer them.
 its AS MATERIALIZED (
-  SELECT l.own_payment, l.provider,
+  SELECT l.scope, l.key, l.own_payment, l.provider,
     coalesce(l.order_id, $3::text
 -- if current
       -- An approver works on the order that the plan was made for.
@@ -75,21 +81,8 @@ siblings AS MATERIALIZED (
   LIMIT 20)
 -- end
 ),
--- if orders
-step_order AS MATERIALIZED (
-  SELECT o.code,
-  -- if orders.paid
-    o.is_paid IS TRUE AS is_paid
-  -- else
-    NULL::boolean AS is_paid
-  -- end
-  FROM orders o WHERE o.id_raw = {(SELECT i.order_id FROM its i) as orders.id} LIMIT 1
-),
--- else
-step_order AS (
-  SELECT NULL::text AS code, NULL::boolean AS is_paid WHERE false
-),
--- end
+{order_standing}
+,
 carriers AS MATERIALIZED (
   SELECT p.id, p.created_at FROM payments p
   WHERE p.provider_ref_raw = {(SELECT i.provider_ref FROM its i) as payments.provider_ref}
@@ -107,7 +100,35 @@ SELECT l.created_at, l.fingerprint, l.response_code, l.provider_key, l.last_atte
       'provider_ref', o.provider_ref, 'scope', o.scope, 'key', o.key) ORDER BY o.created_at, o.id), '[]'::jsonb)
     FROM siblings o
   ) AS siblings,
-  l.step_columns, (SELECT o.code FROM step_order o) AS step_order_code, (SELECT o.is_paid FROM step_order o) AS is_order_paid,
+  l.step_columns, ordered.code AS step_order_code,
+  CASE WHEN {has orders.paid} AND ordered.standing <> 'missing' THEN ordered.standing IN ('paid', 'later') END AS is_order_paid,
+  jsonb_strip_nulls(jsonb_build_object(
+    'order', CASE WHEN ordered.standing IS NOT NULL THEN jsonb_build_object('standing', ordered.standing, 'status', ordered.status,
+      'version', ordered.version, 'must_be_paid', ordered.must_be_paid, 'has_other_payment', ordered.has_other_payment) END,
+    'is_record_done', l.is_record_done,
+    'is_charge_only_decided', l.provider_ref IS NULL AND i.provider_ref IS NOT NULL,
+-- if current
+    'approval_limit', jsonb_build_object('minor', (SELECT v.amount FROM unstuck.approval_limit v WHERE v.currency = upper(l.currency))),
+    -- The newest decision to mark the payment as paid, if it expired although its step was taken. A command that failed or was killed
+    -- does not count as taken.
+    'fruitless_decision', (
+      SELECT d.id FROM (
+        SELECT x.* FROM unstuck.decision x WHERE x.scope = $1::text AND x.key = $2::text AND x.action = 'adopt' ORDER BY x.id DESC LIMIT 1
+      ) d
+      JOIN unstuck.action_log intent ON intent.id = d.intent_id
+      WHERE d.state IN ('open', 'expired') AND d.not_after < now() AND d.worker IS NULL AND (intent.data -> 'command' IS NULL OR EXISTS (
+        SELECT 1 FROM unstuck.action_log c
+        WHERE c.scope = d.scope AND c.key = d.key AND c.action = 'command' AND c.result = 'done' AND c.data -> 'resume_id' = to_jsonb(d.id)))),
+-- end
+    'key_payments', (
+      SELECT jsonb_agg(jsonb_build_object('payment', o.id, 'provider_ref', o.provider_ref, 'provider_key', nullif(o.provider_key, ''),
+        'status', CASE WHEN o.status IN ('created', 'pending', 'unknown', 'succeeded', 'failed') THEN to_jsonb(o.status)
+          ELSE jsonb_build_object('unrecognised', o.status) END) ORDER BY o.created_at, o.id)
+      FROM (SELECT p.* FROM own_payments p WHERE p.id <> (SELECT x.own_payment FROM its x) ORDER BY p.created_at DESC LIMIT 20) o)
+  )) AS row_facts,
+  l.expires_at,
   (SELECT c.id FROM carriers c ORDER BY c.created_at, c.id LIMIT 1) AS ref_owner
-FROM line l, its i
+FROM line l
+CROSS JOIN its i
+LEFT JOIN order_standing ordered ON true
 LIMIT 1

@@ -61,7 +61,9 @@ found AS (
   FROM pg_catalog.pg_database d, plain p
   WHERE d.datname = current_database() AND has_database_privilege(p.oid, d.oid, 'CREATE')
   UNION
-  SELECT 'EXECUTE as its owner', 'function ' || n.nspname || '.' || f.proname
+  SELECT 'EXECUTE as its owner', 'function ' || CASE WHEN has_function_privilege('public', f.oid, 'EXECUTE')
+    THEN format('%I.%I(%s) (through PUBLIC)', n.nspname, f.proname, pg_get_function_identity_arguments(f.oid))
+    ELSE n.nspname || '.' || f.proname END
   FROM pg_catalog.pg_proc f
   JOIN pg_catalog.pg_namespace n ON n.oid = f.pronamespace, plain p
   WHERE f.prosecdef AND n.nspname <> 'pg_catalog' AND has_function_privilege(p.oid, f.oid, 'EXECUTE')

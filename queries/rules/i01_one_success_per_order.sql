@@ -15,22 +15,22 @@ twice AS (
   SELECT p.order_id_raw FROM touched t JOIN payments p ON p.order_id_raw = t.order_id_raw WHERE p.is_succeeded GROUP BY p.order_id_raw HAVING count(*) > 1
 ),
 carriers AS (
-  SELECT p.scope, p.key, p.order_id, p.id, p.id_raw, p.provider_ref, p.amount, p.currency, p.created_at, p.changed_at,
-    coalesce(p.provider, min(p.provider) OVER (PARTITION BY p.order_id, p.provider_ref)) AS whose
+  SELECT p.scope, p.key, p.order_id, p.order_id_raw, p.id, p.id_raw, p.provider_ref, p.amount, p.currency, p.created_at, p.changed_at,
+    coalesce(p.provider, min(p.provider) OVER (PARTITION BY p.order_id_raw, p.provider_ref)) AS whose
   FROM twice t
   JOIN payments p ON p.order_id_raw = t.order_id_raw AND p.is_succeeded
   WHERE p.amount IS DISTINCT FROM 0
 ),
 copies AS (
-  SELECT p.*, row_number() OVER (PARTITION BY p.order_id, p.whose, p.provider_ref ORDER BY p.created_at, p.id_raw) AS nth_of_charge
+  SELECT p.*, row_number() OVER (PARTITION BY p.order_id_raw, p.whose, p.provider_ref ORDER BY p.created_at, p.id_raw) AS nth_of_charge
   FROM carriers p
 ),
 paid AS (
-  SELECT p.*, count(*) OVER (PARTITION BY p.order_id) AS n, row_number() OVER w AS nth,
+  SELECT p.*, count(*) OVER (PARTITION BY p.order_id_raw) AS n, row_number() OVER w AS nth,
     string_agg(coalesce(p.id, 'NULL'), ', ') OVER (w ROWS BETWEEN 20 PRECEDING AND 20 FOLLOWING) AS ids
   FROM copies p
   WHERE p.nth_of_charge = 1 OR p.provider_ref IS NULL
-  WINDOW w AS (PARTITION BY p.order_id ORDER BY p.created_at, p.id_raw)
+  WINDOW w AS (PARTITION BY p.order_id_raw ORDER BY p.created_at, p.id_raw)
 )
 SELECT p.scope, p.key, p.order_id, p.id AS payment_id, p.provider_ref AS ref, p.amount, p.currency,
   p.changed_at AS at, p.n::text || ' succeeded payments: ' || p.ids AS detail

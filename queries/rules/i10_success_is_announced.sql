@@ -6,8 +6,8 @@
 -- needs: outbox_limit_s
 -- $1, $2 timestamptz: checks rows changed after $1 and up to $2. $3 jsonb: policy.
 -- Published events may have been pruned, so payments older than the oldest remaining event are not
--- checked. Every unpublished event counts, whatever its age, because waiting does not change its
--- row.
+-- checked, unless the policy has `just_finished`, which the check of a run's first change adds. Every
+-- unpublished event counts, whatever its age, because waiting does not change its row.
 -- roles: payments.succeeded, outbox.payment_id, outbox.succeeded
 WITH
 -- if distributed
@@ -22,7 +22,8 @@ silent AS (
   SELECT p.scope, p.key, p.order_id, p.id, p.provider_ref, p.amount, p.currency, p.changed_at AS at
   FROM near_payments_by_time p
   WHERE p.is_succeeded AND {$1 touched payments.changed_at}
-    AND p.changed_at >= coalesce((SELECT b.created_at FROM outbox b ORDER BY b.place LIMIT 1), '-infinity'::timestamptz)
+    AND p.changed_at >= coalesce(
+      (SELECT b.created_at FROM outbox b WHERE $3::jsonb -> 'just_finished' IS NULL ORDER BY b.place LIMIT 1), '-infinity'::timestamptz)
     AND NOT EXISTS (SELECT 1 FROM near_outbox b WHERE b.payment_id_raw = {p.id as outbox.payment_id} AND b.is_succeeded)
 ),
 late AS (

@@ -159,6 +159,7 @@ async fn database(store: &PgStore, settings: &Settings) -> Vec<Finding> {
     if facts.environment.is_some() {
         findings.push(database::installed(store.differences().await));
     }
+    findings.extend(database::mapping(store.mapping_problems().await));
     let unanswered = |why: String| {
         Finding::not_known(
             why,

@@ -112,6 +112,12 @@ async fn script(mapping: Option<&Mapping>, variable: Variable<'_>) -> Result<Scr
     })
 }
 
+fn warn(script: &Script, out: &mut Out<'_>) {
+    for warning in script.warnings() {
+        out.error(&format!("Warning: {warning}"));
+    }
+}
+
 async fn print(
     args: &InstallArgs,
     common: &Common,
@@ -124,7 +130,9 @@ async fn print(
     } else {
         String::new()
     };
-    out.block(script(mapping, variable).await?.with_roles(&suffix).text());
+    let script = script(mapping, variable).await?;
+    warn(&script, out);
+    out.block(script.with_roles(&suffix).text());
     if let (Some(name), Some(kind)) = (&common.environment, args.kind) {
         let name = named(Some(name))?;
         let word = EnvironmentKind::from(kind).as_str();
@@ -168,6 +176,7 @@ async fn apply(
         },
     )
     .await?;
+    warn(&script, out);
     out.line(&format!(
         "Done. Schema unstuck is installed, and this database is {name} ({}).",
         kind.band()

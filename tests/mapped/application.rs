@@ -297,3 +297,70 @@ fn mistakes_in_the_step_say_what_to_write() {
         assert!(ran.complained.contains(advice), "{finish}: {ran:?}");
     }
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_plan_says_that_the_step_may_refund_and_the_decision_ends_with_its_row() {
+    let mut service = Box::pin(stuck(STEP)).await;
+    let planned = service.json(&["resume", "acme", "k-1"]);
+    assert!(planned.to_string().contains("MAY REFUND"), "{planned}");
+    assert_eq!(service.resume("k-1")["result"], "waiting_for_service");
+
+    let open = "SELECT count(*) FROM unstuck.recoverer_open()";
+    assert_eq!(service.ground.number(open).await, 1);
+    service.ground.run("DELETE FROM shop.charges").await;
+    assert_eq!(service.ground.number(open).await, 0);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_decision_ends_when_a_look_up_shows_the_refund() {
+    let mut service = Box::pin(stuck(STEP)).await;
+    assert_eq!(service.resume("k-1")["result"], "waiting_for_service");
+    service.provider.refund("k-1");
+    let planned = service.json(&["resume", "acme", "k-1", "--act"]);
+    assert_eq!(planned["steps"][0]["step"], "refuse", "{planned}");
+    let open = "SELECT count(*) FROM unstuck.recoverer_open()";
+    assert_eq!(service.ground.number(open).await, 0);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_step_without_effect_is_not_offered_again() {
+    let mut service = Box::pin(stuck(STEP)).await;
+    assert_eq!(service.resume("k-1")["result"], "waiting_for_service");
+    let expire = "SET session_replication_role = replica; UPDATE unstuck.decision SET not_after = now() - interval '1 second'";
+    service.ground.run(expire).await;
+    let step = &service.json(&["resume", "acme", "k-1"])["steps"][0];
+    assert_eq!(
+        (&step["step"], &step["application_step"]),
+        (&json!("refuse"), &Value::Null),
+        "{step}"
+    );
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn ctrl_c_ends_the_command() {
+    let mut service = Box::pin(stuck_with_script(
+        "echo started > runs; sleep 600",
+        "command_timeout = '10m'",
+    ))
+    .await;
+    let plan = plan(&service);
+    let applying = service
+        .place
+        .command(&apply_arguments(&plan))
+        .stdout(Stdio::piped())
+        .spawn()
+        .unwrap();
+    let deadline = crate::support::now() + crate::support::PATIENCE;
+    while runs(&service).is_empty() {
+        assert!(
+            crate::support::now() < deadline,
+            "the command never started"
+        );
+        tokio::time::sleep(Duration::from_millis(10)).await;
+    }
+    let process = nix::unistd::Pid::from_raw(i32::try_from(applying.id()).unwrap());
+    nix::sys::signal::kill(process, nix::sys::signal::Signal::SIGINT).unwrap();
+    assert!(!applying.wait_with_output().unwrap().status.success());
+    let log = service.ground.text(COMMAND_LOG).await;
+    assert!(log.contains("killed when unstuck was interrupted"), "{log}");
+}

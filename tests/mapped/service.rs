@@ -66,7 +66,12 @@ impl Service {
     }
 
     pub async fn mapped_as(text: &str) -> Self {
-        let (mut ground, store) = Box::pin(opened(TABLES, text)).await;
+        Box::pin(Self::altered("", text)).await
+    }
+
+    /// Runs `changes` on the tables before schema `unstuck` is installed.
+    pub async fn altered(changes: &str, text: &str) -> Self {
+        let (mut ground, store) = Box::pin(opened(&format!("{TABLES}; {changes}"), text)).await;
         let role = Box::pin(store.connect()).await.unwrap().role;
         let mut mapping = described(text);
         mapping.set_provider("lab");

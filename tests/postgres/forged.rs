@@ -289,7 +289,7 @@ async fn an_order_that_cannot_be_read_is_refused_and_closes_its_intent() {
         "plan_hash": "p", "reason": "held"});
     kim.go("hold", "do_hold", &hold)
         .await
-        .is("refused", "out of range");
+        .is("refused", "does not fit its column (SQLSTATE 22003)");
     let open = "SELECT count(*) FROM unstuck.action_log i WHERE i.entry = 'intent' \
         AND NOT EXISTS (SELECT 1 FROM unstuck.action_log e WHERE e.intent_id = i.id)";
     assert_eq!(ground.number(open).await, 0, "no intent stays open");

@@ -83,9 +83,15 @@ impl Stripe {
 
     /// Opens the built-in adapter on this mock, under the given provider name.
     pub fn adapter(&self, name: &str) -> HttpProvider {
-        let adapter = ::provider::built_in("stripe")
+        self.configured(name, "")
+    }
+
+    /// The same, with lines of `[providers.NAME]`.
+    pub fn configured(&self, name: &str, settings: &str) -> HttpProvider {
+        let mut adapter = ::provider::built_in("stripe")
             .unwrap()
             .named(ProviderName::new(name));
+        adapter.configure(&mut ::provider::declared::Reading::new(settings).top());
         let variable = |name: &str| (name == "UNSTUCK_STRIPE_KEY").then(|| "rk_test_1".to_owned());
         let limits = Limits {
             per_second: 500,

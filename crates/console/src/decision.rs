@@ -9,7 +9,7 @@ use guard::action::Request;
 use guard::approval::{ResumeRequest, ResumeState};
 use guard::plan_line::PlanLine;
 use payments::ids::RecordId;
-use payments::time::{Instant, Now, clock, format_duration, until};
+use payments::time::{Instant, Now, dated, format_duration, until};
 
 /// The operation's newest decision, unless a retry is newer.
 pub fn newest<'w>(world: &'w World, id: &RecordId) -> Option<&'w ResumeRequest> {
@@ -85,8 +85,8 @@ pub fn notice(decision: &ResumeRequest, now: Now) -> Option<Notice> {
 
 fn describe(decision: &ResumeRequest, at: Instant) -> String {
     let subject = format!("Decision {} ({})", decision.number, decision.task());
-    let changed_at = clock(decision.state_at);
-    let expiry = clock(decision.not_after);
+    let changed_at = dated(decision.state_at, at);
+    let expiry = dated(decision.not_after, at);
     let detail = decision
         .detail
         .as_deref()

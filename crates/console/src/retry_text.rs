@@ -13,7 +13,7 @@ use guard::approval::{
 };
 use monitor::snapshot::Snapshot;
 use payments::ids::{RecordId, ResumeId};
-use payments::time::{Now, Seconds, age, clock, format_duration, until};
+use payments::time::{Now, Seconds, age, clock, dated, format_duration, until};
 
 /// The number of requests that the audit screen lists.
 const LISTED: usize = 5;
@@ -99,7 +99,7 @@ fn known_lines(world: &World, request: &ResumeRequest, now: Now) -> Vec<Line> {
     let end = || {
         format!(
             "until {} ({} left)",
-            clock(request.not_after),
+            dated(request.not_after, at),
             format_duration(until(request.not_after, at))
         )
     };
@@ -150,12 +150,12 @@ fn known_lines(world: &World, request: &ResumeRequest, now: Now) -> Vec<Line> {
         }
         ResumeState::Finished => vec![Line::new(Role::Good, "ok FINISHED").then(format!(
             "  {number}, by {worker} at {}{detail}",
-            clock(request.state_at)
+            dated(request.state_at, at)
         ))],
         ResumeState::Refused => vec![
             Line::new(Role::Caution, " ! The recoverer REFUSED it").then(format!(
                 "  {number}, {worker} at {}{detail}",
-                clock(request.state_at)
+                dated(request.state_at, at)
             )),
             Line::plain("   Look the payment up to find the next step: press a, then l."),
         ],
@@ -163,20 +163,20 @@ fn known_lines(world: &World, request: &ResumeRequest, now: Now) -> Vec<Line> {
             Role::Dim,
             format!(
                 "   Retry request {number} was withdrawn by {worker} at {}{detail}",
-                clock(request.state_at)
+                dated(request.state_at, at)
             ),
         )],
         ResumeState::Expired if request.worker.is_some() => vec![
             Line::new(Role::Unknown, " ? Released for retry, result NOT KNOWN").then(format!(
                 "  {number}: {worker} claimed it and reported no result by {}.",
-                clock(request.not_after)
+                dated(request.not_after, at)
             )),
             Line::plain("   The customer may have been charged. To look it up, press a, then l."),
         ],
         ResumeState::Expired => vec![
             Line::new(Role::Caution, " ! EXPIRED UNCLAIMED").then(format!(
                 "  {number} was open until {} and can no longer be claimed.",
-                clock(request.not_after)
+                dated(request.not_after, at)
             )),
             Line::plain(
                 "   Look the payment up (press a, then l). Then let the service retry again, or \

@@ -42,9 +42,6 @@ pub struct Column {
     /// The sampled values, most frequent first. Empty if the column was not sampled or has no rows.
     #[serde(skip)]
     pub seen: Vec<ObservedValue>,
-    /// How far the newest time is ahead of the clock, read as UTC.
-    #[serde(skip)]
-    pub minutes_ahead: i64,
 }
 
 /// A word that stands in a column.

@@ -40,6 +40,7 @@ mod stored_ids;
 mod total;
 mod values;
 pub mod write;
+mod zone;
 
 use std::time::Duration;
 
@@ -217,6 +218,17 @@ impl<'s> Inspector<'s> {
             }
         }
         found.proposal = propose(&found.tables, payments);
+        let proposal = &mut found.proposal;
+        for relation in proposal.payments.iter_mut().chain(&mut proposal.records) {
+            if let Some(table) = found
+                .tables
+                .iter()
+                .find(|table| table.written == relation.from)
+            {
+                let work = async |reading: &mut _| zone::put_zone(table, relation, reading).await;
+                not_seen(self.store.read_interactive(ROWS, WHAT, work).await);
+            }
+        }
         self.find_link_in_rows(found).await;
         if let Some((table, payments)) = found.payments() {
             let asked = self.store.read_interactive(ROWS, WHAT, async |reading| {

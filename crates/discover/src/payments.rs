@@ -174,9 +174,6 @@ fn relation(table: &Table, certainty: Certainty) -> Relation {
     if let Some(amount) = column(relation.column("amount")) {
         put_unit(&mut relation, amount);
     }
-    if let Some(zone) = column(relation.column("created_at")).and_then(zone) {
-        relation.set("time_zone", Source::One(zone), Unsure);
-    }
     match column(relation.column("status")) {
         Some(status) => put_words(&mut relation, status),
         None => put_conditions(&mut relation, table),
@@ -219,13 +216,6 @@ fn unit(amount: &Column) -> (&'static str, Certainty) {
         (_, false) => ("major", Sure),
         (_, true) => ("minor", Unsure),
     }
-}
-
-/// The zone of times without one, when the newest row would else be from the future: that many whole hours east.
-fn zone(created: &Column) -> Option<String> {
-    let hours = created.minutes_ahead.saturating_add(59) / 60;
-    // POSIX counts westwards.
-    (created.minutes_ahead > 10).then(|| format!("Etc/GMT-{hours}"))
 }
 
 /// The states by the words of the status column.

@@ -81,10 +81,6 @@ pub(super) async fn look(
     let words: Vec<Word> = reading
         .ask(&statement("status values", text, 0), &[])
         .await?;
-    let newest = words.iter().filter_map(|word| word.newest).max();
-    let ahead = newest.map_or(TimeDelta::zero(), |newest| {
-        newest.signed_duration_since(reading.now)
-    });
     let seen = if words.len() > MOST_WORDS {
         Vec::new()
     } else {
@@ -93,9 +89,6 @@ pub(super) async fn look(
     for column in &mut table.columns {
         if relation.column(role) == Some(&column.name) {
             column.seen.clone_from(&seen);
-        }
-        if relation.column("created_at") == Some(&column.name) && column.kind() == Kind::LocalTime {
-            column.minutes_ahead = ahead.num_minutes();
         }
     }
     Ok(())

@@ -119,10 +119,13 @@ impl Session {
     /// Runs the command configured in `[finish]`, and writes its start and its result to the audit
     /// log. The caller reads the result from there.
     async fn run_command(&self, command: PendingCommand) {
+        if self.is_interrupted() {
+            return;
+        }
         if let Err(why) = self.store.start_command(&command).await {
             return tracing::warn!("the command in [finish] was not started: {why}");
         }
-        let end = run_process(&command).await;
+        let end = run_process(&command, self.interruption()).await;
         if let Err(why) = self.store.end_command(command, &end).await {
             tracing::warn!(
                 "the result of the command in [finish] could not be written to the audit log \

@@ -25,23 +25,46 @@ const TAIL: u64 = 4096;
 
 const LONGEST_LINE: usize = 200;
 
-/// Runs the command, and kills it if it exceeds its timeout.
-pub async fn run_process(command: &PendingCommand) -> CommandEnd {
+/// The process group of a running command. It is killed when this is dropped, so that the command
+/// does not outlive its time limit when the console quits.
+struct ProcessGroup(Option<Pid>);
+
+impl Drop for ProcessGroup {
+    fn drop(&mut self) {
+        if let Some(group) = self.0 {
+            // This fails only when every process of the group has ended already.
+            let _ = killpg(group, Signal::SIGKILL);
+        }
+    }
+}
+
+/// Runs the command, and kills it if it exceeds its timeout or `interrupted` ends first.
+pub async fn run_process(
+    command: &PendingCommand,
+    interrupted: impl Future<Output = ()>,
+) -> CommandEnd {
     let limit = command.line().timeout;
     let (mut child, output) = match spawn(command) {
         Ok(started) => started,
         Err(why) => return CommandEnd::NotStarted(why.to_string()),
     };
-    match clock::within(Duration::from_secs(limit.0), child.wait()).await {
-        Some(Ok(status)) if status.success() => CommandEnd::Succeeded,
-        Some(Ok(status)) => CommandEnd::Failed {
-            status: describe(status),
-            last_line: last_line(output).ok().flatten(),
-        },
-        Some(Err(_)) | None => {
-            kill_group(&child);
-            CommandEnd::TimedOut(limit)
-        }
+    let id = child.id().and_then(|id| i32::try_from(id).ok());
+    let mut group = ProcessGroup(id.map(Pid::from_raw));
+    let ended = tokio::select! {
+        ended = clock::within(Duration::from_secs(limit.0), child.wait()) => ended,
+        () = interrupted => return CommandEnd::Interrupted,
+    };
+    let Some(Ok(status)) = ended else {
+        return CommandEnd::TimedOut(limit);
+    };
+    // A command that has ended may leave work to a background process.
+    group.0.take();
+    if status.success() {
+        return CommandEnd::Succeeded;
+    }
+    CommandEnd::Failed {
+        status: describe(status),
+        last_line: last_line(output).ok().flatten(),
     }
 }
 
@@ -66,13 +89,6 @@ fn spawn(command: &PendingCommand) -> io::Result<(Child, File)> {
         .kill_on_drop(true)
         .spawn()?;
     Ok((child, output))
-}
-
-fn kill_group(child: &Child) {
-    if let Some(id) = child.id().and_then(|id| i32::try_from(id).ok()) {
-        // This fails only when every process of the group has ended already.
-        let _ = killpg(Pid::from_raw(id), Signal::SIGKILL);
-    }
 }
 
 fn describe(status: ExitStatus) -> String {

@@ -164,6 +164,7 @@ async fn at_provider(
     ask_again(store, provider, with_records(&mut requests, &mut results)).await;
     let mut searches = Vec::new();
     for (facts, evidence) in with_records(&mut requests, &mut results) {
+        evidence.drop_charges_of_other_records(&facts.detail);
         searches.push(add_missed_event(store, provider, &facts.detail, evidence));
     }
     stream::iter(searches)

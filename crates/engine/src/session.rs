@@ -21,6 +21,7 @@ use payments::policy::Context;
 use payments::record::Record;
 use provider::HttpProvider;
 use store::postgres::PgStore;
+use tokio::sync::watch;
 
 /// The number of look-ups that are stored in one round trip.
 const STORED_AT_ONCE: usize = 100;
@@ -30,6 +31,8 @@ pub struct Session {
     pub store: Arc<PgStore>,
     pub context: Context,
     pub server: ServerFacts,
+    /// Whether the operator has asked the run to stop.
+    interrupted: watch::Sender<bool>,
     pub(crate) providers: Vec<Arc<HttpProvider>>,
 }
 
@@ -84,6 +87,7 @@ impl Session {
             store,
             context,
             server,
+            interrupted: watch::Sender::new(false),
             providers,
         })
     }
@@ -101,6 +105,25 @@ impl Session {
         record.provider.as_ref().is_some_and(|method| {
             !self.context.terms.contains_key(method) && is_offline(&method.as_str().to_lowercase())
         })
+    }
+
+    /// Kills the command of `[finish]` if it is running, and stops the run after its current batch.
+    pub fn interrupt(&self) {
+        self.interrupted.send_replace(true);
+    }
+
+    pub fn is_interrupted(&self) -> bool {
+        *self.interrupted.borrow()
+    }
+
+    /// Ends once [`Self::interrupt`] has been called.
+    pub async fn interruption(&self) {
+        // The sender lives as long as the session.
+        let _ = self
+            .interrupted
+            .subscribe()
+            .wait_for(|is_set| *is_set)
+            .await;
     }
 
     pub fn origin(&self) -> Origin {

@@ -17,6 +17,7 @@ use payments::text::hex;
 use payments::time::Instant;
 
 mod arm;
+mod binding;
 mod command;
 mod draw;
 pub mod expect;
@@ -25,11 +26,12 @@ mod last_look;
 mod pending_command;
 mod phrase;
 
+pub(super) use binding::{binding_parts, check_binding};
 pub use command::Command;
 pub(super) use draw::{change_for, describe_limits, order_part};
 pub use draw::{draw, step_for, step_of};
 pub use expect::{Expect, Wording};
-pub(super) use finishing::{finished, finished_uncharged};
+pub(super) use finishing::{finished, finished_uncharged, written_order};
 pub use payments::recovery::Refused;
 pub(super) use pending_command::{COMMAND_PART, command_part};
 pub use pending_command::{PendingCommand, promised_command};
@@ -49,6 +51,8 @@ pub struct Plan {
     wording: Wording,
     hash: PlanHash,
     hashed: Vec<String>,
+    /// The hash of the installed functions that the plan was made for.
+    mapping: Option<String>,
     rests_on: Option<Box<Evidence>>,
     need: Need,
     made_at: Instant,
@@ -122,6 +126,11 @@ impl Plan {
         &self.hash
     }
 
+    /// Returns the hash of the installed functions that the plan was made for.
+    pub fn mapping(&self) -> Option<&str> {
+        self.mapping.as_deref()
+    }
+
     /// Returns whether approval is needed, and why.
     pub fn need(&self) -> &Need {
         &self.need
@@ -164,6 +173,7 @@ impl Plan {
             failure_reason,
             need: self.need.clone(),
             made_at: self.made_at,
+            mapping: self.mapping.clone(),
             group: None,
         }
     }

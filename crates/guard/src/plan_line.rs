@@ -12,9 +12,10 @@ use payments::ids::{
     Version,
 };
 use payments::payment::PaymentStatus;
-use payments::terms::DirectWrites;
+use payments::terms::{DirectWrites, OrderEffect};
 use payments::time::{self, Instant, Seconds};
 
+mod order;
 mod read_back;
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -46,6 +47,10 @@ pub enum PlanLine {
         provider_ref: ProviderRef,
         order: Option<OrderId>,
     },
+    /// The payment is already in this final state, and is not written.
+    PaymentStays { status: PaymentStatus },
+    /// The effect on the operation's order.
+    Order { order: OrderId, effect: OrderEffect },
     /// A decision is stored; the service's own code ends the payment in this state.
     Decided {
         status: PaymentStatus,
@@ -53,6 +58,8 @@ pub enum PlanLine {
         #[serde(default)]
         newest: Option<ResumeId>,
     },
+    /// The application's own step follows the decision. It is free to refund the charge.
+    ApplicationMayRefund,
     /// The team's command is run once, after the decision is stored.
     RunCommand {
         command: CommandLine,
@@ -164,10 +171,15 @@ impl PlanLine {
                     .unwrap_or_default();
                 format!("insert a payment{of_order}: {status} with {provider_ref}")
             }
+            Self::PaymentStays { status } => format!("payment stays {status}"),
+            Self::Order { order, effect } => order::text(effect, order),
             Self::Decided { status, .. } => {
                 format!(
                     "store the decision and change no row: your service has to record the payment as {status}"
                 )
+            }
+            Self::ApplicationMayRefund => {
+                "your application MAY REFUND the charge if it cannot complete the order".to_owned()
             }
             Self::RunCommand { command, .. } => format!(
                 "run your command once, for at most {}: {command}",

@@ -129,12 +129,15 @@ pub struct SavedStep {
     pub order: Option<OrderId>,
     /// The order, if it was the operator who named it.
     pub named_order: Option<OrderId>,
-    /// Covers the record's version, the change and what the provider reported.
+    /// Covers the versions of the rows, the mapping, the change and what the provider reported.
     pub hash: PlanHash,
     pub promises: Vec<PlanLine>,
     /// The database's time when the step was planned. An equal step from before belongs to another plan.
     #[serde(default)]
     pub planned_at: Instant,
+    /// The hash of the installed functions that the step was planned for.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub mapping: Option<String>,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]

@@ -37,6 +37,14 @@ pub struct ServerFacts {
     pub closed: BTreeMap<Request, String>,
 }
 
+/// Returns the statement that removes an excess privilege, if it is the right of every role to call a function.
+pub fn revoke_from_public(right: &str) -> Option<String> {
+    let function = right
+        .strip_prefix("EXECUTE as its owner on function ")?
+        .strip_suffix(" (through PUBLIC)")?;
+    Some(format!("REVOKE EXECUTE ON FUNCTION {function} FROM PUBLIC"))
+}
+
 /// A query that is not run, and the reason.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct DisabledQuery {

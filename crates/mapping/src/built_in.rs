@@ -114,10 +114,9 @@ fn fitted(catalog: Catalog, writes: WriteSupport) -> Schema {
         }
         true
     });
-    Schema {
-        shipped_indexes: library::text("reference/indexes.sql"),
-        ..Schema::new(mapping, catalog, writes)
-    }
+    let mut schema = Schema::new(mapping, catalog, writes);
+    schema.shipped_indexes = library::text("reference/indexes.sql");
+    schema
 }
 
 /// What the built-in mapping needs and this database has not; `None` when it has all.

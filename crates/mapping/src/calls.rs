@@ -20,6 +20,7 @@ pub const CALLS: &[&str] = &[
     "do_hand_over",
     "do_dispute",
     "do_command",
+    "do_contradiction",
     "do_refusal",
     "do_close",
     "do_settle",

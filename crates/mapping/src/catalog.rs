@@ -18,6 +18,7 @@ const REPLICATED: &str = include_str!("replicated.sql");
 pub(super) type Catalog = BTreeMap<String, CatalogTable>;
 
 #[derive(Debug, Clone, PartialEq, Eq, Deserialize)]
+#[expect(clippy::struct_excessive_bools, reason = "one row of the catalogue")]
 pub(super) struct CatalogTable {
     pub schema: String,
     pub name: String,
@@ -27,6 +28,8 @@ pub(super) struct CatalogTable {
     /// Citus keeps several copies of each row, and each copy has a row version of its own.
     #[serde(default)]
     pub is_replicated: bool,
+    /// Whether it has triggers of the team, which may write more than `[finish]` says.
+    pub has_triggers: bool,
     pub columns: Vec<CatalogColumn>,
 }
 
@@ -117,6 +120,7 @@ pub(super) fn from_script(script: &str) -> Catalog {
                 is_table: true,
                 is_remote: false,
                 is_replicated: false,
+                has_triggers: false,
                 columns: body.lines().filter_map(column_of).collect(),
             };
             Some((name.to_owned(), table))

@@ -7,6 +7,9 @@ WITH RECURSIVE remote AS (
 )
 SELECT coalesce(pg_catalog.jsonb_object_agg(asked.name, pg_catalog.jsonb_build_object(
   'schema', n.nspname, 'name', c.relname, 'is_table', c.relkind IN ('r', 'p'), 'is_remote', c.oid IN (SELECT remote.id FROM remote),
+  'has_triggers', EXISTS (
+    SELECT 1 FROM pg_catalog.pg_trigger g
+    WHERE NOT g.tgisinternal AND g.tgenabled <> 'D' AND (g.tgrelid = c.oid OR g.tgrelid IN (SELECT i.inhrelid FROM pg_catalog.pg_inherits i WHERE i.inhparent = c.oid))),
   'columns', (
     SELECT coalesce(pg_catalog.jsonb_agg(pg_catalog.jsonb_build_object(
       'name', a.attname, 'type_name', coalesce(base.typname, t.typname), 'declared_type', pg_catalog.format_type(a.atttypid, a.atttypmod),

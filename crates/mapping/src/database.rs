@@ -33,6 +33,12 @@ pub trait Database {
         arrays: &[Vec<String>],
     ) -> impl Future<Output = Result<Value, StoreError>> + Send;
 
+    /// Runs a generated statement without parameters that always returns one JSON document.
+    fn fetch_generated(
+        &mut self,
+        checked: &Checked,
+    ) -> impl Future<Output = Result<Value, StoreError>> + Send;
+
     /// Prepares a query without running it, and returns its columns.
     fn describe(
         &mut self,

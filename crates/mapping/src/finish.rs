@@ -4,9 +4,15 @@
 //! generated.
 
 mod check;
+mod effects;
+mod expression;
+mod fit;
 mod function;
+mod render;
+mod same_row;
 mod statement;
 mod value;
+mod warnings;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -18,9 +24,17 @@ use payments::terms::StagingCharges;
 use payments::time::Seconds;
 
 pub(super) use check::check;
+pub(super) use effects::effects;
+pub use expression::{Expression, FUNCTIONS};
+pub(super) use fit::{constant_checks, describe_expressions};
+pub use function::own_row;
 pub(super) use function::{lock_body, write_body, writes_body};
-pub(super) use statement::{Statement, effects, leased_relation, payment_row, statements};
+pub use render::{ColumnValue, VALUES, placeholder_values};
+pub(super) use same_row::SameRow;
+pub use statement::{Statement, Target, statements};
+pub(super) use statement::{leased_relation, payment_row};
 pub use value::{Piece, Placeholder, Value, pieces};
+pub(super) use warnings::warnings;
 
 /// The role of the payments that holds, as JSON text, the columns that the application's step names. No configuration sets it.
 pub(super) const STEP_COLUMNS: &str = "step_columns";
@@ -82,6 +96,10 @@ pub struct Insert {
 impl Step {
     pub fn as_str(self) -> &'static str {
         self.into()
+    }
+
+    pub(crate) fn ends_operation(self) -> bool {
+        matches!(self, Self::Adopt | Self::Fail)
     }
 }
 

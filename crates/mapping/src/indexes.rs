@@ -3,7 +3,7 @@
 
 use super::link::Link;
 use super::schema::source_sql;
-use super::sql::quoted;
+use super::sql::{CITEXT, quoted};
 use super::{Relation, Schema, Source, UNFINISHED};
 use crate::database::Database;
 use crate::statement::Checked;
@@ -160,10 +160,10 @@ fn needs(schema: &Schema) -> Vec<Need<'static>> {
         Link::None => {}
         Link::Key { scope, key } => needs.push(link(
             Relation::Payments,
-            scope.into_iter().chain([Source::One(key)]).collect(),
+            scope.into_iter().chain([key]).collect(),
         )),
-        Link::Shared { role, column } => {
-            needs.push(link(Relation::Payments, vec![Source::One(column)]));
+        Link::Shared { role, value } => {
+            needs.push(link(Relation::Payments, vec![value]));
             if role != "provider_ref" {
                 let over = schema
                     .bound(Relation::IdempotencyKeys)
@@ -187,11 +187,16 @@ async fn missing_by_plan(
         .over
         .iter()
         .filter_map(|source| {
-            if let Source::One(column) = source {
-                Some(quoted(column))
+            let sql = if let Source::One(column) = source {
+                quoted(column)
             } else {
-                source_sql(source)
-            }
+                source_sql(source)?
+            };
+            Some(if bound.type_of(source) == CITEXT {
+                format!("lower({sql}::text)")
+            } else {
+                sql
+            })
         })
         .collect();
     if columns.is_empty() {

@@ -8,11 +8,12 @@ use std::fmt::Write as _;
 
 use strum::VariantArray as _;
 
-use super::finish::{self, Statement, Step};
-use super::sql::{is_text, literal, quoted};
+use super::finish::{self, SameRow, Statement, Step};
+use super::readiness::hidden_tables;
+use super::sql::{literal, quoted};
 use super::template::Templates;
 use super::vet::tables_read_by;
-use super::{Schema, catalog::CatalogTable};
+use super::{Relation, Schema, catalog::CatalogTable};
 use crate::library;
 use crate::profile::Installed;
 
@@ -25,7 +26,9 @@ const READERS: &[(&str, &str, &str)] = &[
     ("service_paid_by", "unstuck.target", "text"),
     ("service_objection", "unstuck.target, text, text", "text"),
     ("service_owner", "unstuck.target, jsonb", "text"),
+    ("service_standing", "unstuck.target", "jsonb"),
     ("service_agrees", "unstuck.decision", "boolean"),
+    ("service_obstacle", "unstuck.decision", "text"),
     (
         "service_compare",
         "bigint, text, timestamptz, timestamptz",
@@ -58,7 +61,9 @@ struct Function {
 impl<'s> Generated<'s> {
     pub fn new(schema: &'s Schema) -> Self {
         // These functions may read nothing of schema `unstuck` but the settlement reports.
-        let templates = Templates::new(schema, Installed::No);
+        let mut for_functions = schema.clone();
+        for_functions.is_for_functions = true;
+        let templates = Templates::new(&for_functions, Installed::No);
         let mut functions = Vec::new();
         for (name, takes, gives) in READERS {
             let nothing = |_| {
@@ -93,7 +98,7 @@ impl<'s> Generated<'s> {
         functions.push(Function {
             name: "service_lock_rows",
             head: format!("(text, text, text) RETURNS void\n{writer}"),
-            body: finish::lock_body(schema, &templates),
+            body: finish::lock_body(&for_functions, &templates),
         });
         functions.push(Function {
             name: "service_write",
@@ -102,11 +107,22 @@ impl<'s> Generated<'s> {
             ),
             body: finish::write_body(schema),
         });
+        let reader = format!("() RETURNS text\nLANGUAGE sql STABLE SECURITY DEFINER {AS_READ}");
+        functions.push(Function {
+            name: "service_hidden",
+            head: reader.clone(),
+            body: hidden_body(schema, &functions),
+        });
         let bodies: Vec<&str> = functions
             .iter()
             .map(|function| function.body.as_str())
             .collect();
-        let mark = format!("-- mapping {}", guard::plan::hash_of(&bodies));
+        let mark = guard::plan::hash_of(&bodies).to_string();
+        functions.push(Function {
+            name: "service_mapping",
+            head: reader,
+            body: format!("SELECT {}::text", literal(&mark)),
+        });
         let statements = Step::VARIANTS
             .iter()
             .flat_map(|step| finish::statements(schema, *step))
@@ -117,6 +133,11 @@ impl<'s> Generated<'s> {
             statements,
             mark,
         }
+    }
+
+    /// The tables that the functions read, and those that they update.
+    pub fn used_tables(&self) -> [Vec<String>; 2] {
+        used_tables(self.schema, &self.functions)
     }
 
     pub fn mark(&self) -> &str {
@@ -132,7 +153,7 @@ impl<'s> Generated<'s> {
     }
 
     fn source(&self, function: &Function) -> String {
-        format!("\n{}\n{}\n", self.mark, function.body.trim())
+        format!("\n-- mapping {}\n{}\n", self.mark, function.body.trim())
     }
 
     /// The rights to write the service's tables, as `installed.sql` lists them.
@@ -185,30 +206,10 @@ impl<'s> Generated<'s> {
 
     /// A block that fails when a constant of `[finish]` does not fit its column, such as a word that an enum lacks.
     fn constants_fit(&self) -> String {
-        let mut checks = String::new();
-        for statement in &self.statements {
-            for (name, value) in &statement.row.values {
-                let column = statement
-                    .found(self.schema)
-                    .and_then(|table| table.column(name))
-                    .filter(|column| !is_text(&column.type_name));
-                let (Some(column), Some(constant)) = (column, value.constant()) else {
-                    continue;
-                };
-                let place = format!(
-                    "{}:{}: the value of {name} is not valid for its type {}",
-                    self.schema.mapping.file, statement.row.line, column.declared_type
-                );
-                writeln!(
-                    checks,
-                    "  BEGIN\n    PERFORM {}::{};\n  EXCEPTION WHEN data_exception OR check_violation THEN\n    RAISE EXCEPTION '%: %', {}, SQLERRM;\n  END;",
-                    literal(constant),
-                    column.declared_type,
-                    literal(&place)
-                )
-                .ok();
-            }
-        }
+        let all = self.statements.iter();
+        let checks: String = all
+            .map(|statement| finish::constant_checks(self.schema, statement))
+            .collect();
         let quote = dollar_quote(&checks);
         format!("DO {quote}\nBEGIN\n{checks}END\n{quote};\n")
     }
@@ -216,23 +217,10 @@ impl<'s> Generated<'s> {
     /// The rights on the service's tables. Readers may read all that are mapped; the functions get what they use.
     pub fn rights(&self) -> String {
         let mut script = library::install(&["service/revoke"]) + "\n";
-        let names: BTreeSet<String> = self
-            .schema
-            .mapping
-            .tables
-            .values()
-            .flat_map(tables_read_by)
-            .collect();
-        for table in names
-            .iter()
-            .filter_map(|name| self.schema.catalog.get(name))
-        {
+        let [used, _] = self.used_tables();
+        for table in mapped_tables(self.schema) {
             let name = table.whole_name();
-            let is_used = self
-                .functions
-                .iter()
-                .any(|function| function.body.contains(&name));
-            let roles = if is_used {
+            let roles = if used.contains(&name) {
                 "unstuck_books, unstuck_reader"
             } else {
                 "unstuck_reader"
@@ -243,6 +231,24 @@ impl<'s> Generated<'s> {
                 quoted(&table.schema)
             )
             .ok();
+        }
+        for step in Step::VARIANTS {
+            for statement in finish::statements(self.schema, *step) {
+                if let (SameRow::Where { columns, .. }, Some(table)) = (
+                    statement.same_row(self.schema, *step),
+                    statement.found(self.schema),
+                ) {
+                    let columns: BTreeSet<String> =
+                        columns.iter().map(|name| quoted(name)).collect();
+                    let columns = Vec::from_iter(columns).join(", ");
+                    writeln!(
+                        script,
+                        "GRANT SELECT ({columns}) ON {} TO unstuck_books;",
+                        table.whole_name()
+                    )
+                    .ok();
+                }
+            }
         }
         let mut written = Vec::new();
         for ((privilege, name), (table, columns)) in self.written_columns() {
@@ -268,6 +274,43 @@ impl<'s> Generated<'s> {
         }
         script
     }
+}
+
+fn mapped_tables(schema: &Schema) -> impl Iterator<Item = &CatalogTable> {
+    let tables = schema.mapping.tables.values();
+    let names: BTreeSet<String> = tables.flat_map(tables_read_by).collect();
+    names
+        .into_iter()
+        .filter_map(|name| schema.catalog.get(&name))
+}
+
+fn used_tables(schema: &Schema, functions: &[Function]) -> [Vec<String>; 2] {
+    let is_used = |name: &String| {
+        functions
+            .iter()
+            .any(|function| function.body.contains(name))
+    };
+    let names: BTreeSet<String> = mapped_tables(schema)
+        .map(CatalogTable::whole_name)
+        .collect();
+    let updated = Relation::VARIANTS
+        .iter()
+        .filter(|relation| schema.updates(**relation));
+    [
+        names.into_iter().filter(is_used).collect(),
+        updated
+            .map(|relation| schema.whole_name(*relation))
+            .collect(),
+    ]
+}
+
+/// `service_hidden()`: the tables of which row security may hide rows from the functions, or NULL.
+fn hidden_body(schema: &Schema, functions: &[Function]) -> String {
+    let [read, updated] = used_tables(schema, functions).map(|names| {
+        let names: Vec<String> = names.iter().map(|name| literal(name)).collect();
+        format!("ARRAY[{}]", names.join(", "))
+    });
+    hidden_tables(&read, &updated)
 }
 
 /// A dollar quote that does not occur in a text.

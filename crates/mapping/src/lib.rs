@@ -21,6 +21,7 @@ mod link;
 pub mod named_query;
 pub mod own_rules;
 pub mod profile;
+pub mod readiness;
 mod relation;
 mod roles;
 mod schema;
@@ -28,6 +29,7 @@ mod sql;
 pub mod statement;
 mod template;
 mod vet;
+pub mod zone;
 
 use std::collections::BTreeMap;
 
@@ -184,6 +186,15 @@ pub const SAME_ROW: &str = "@payments";
 const UNFINISHED: &[&str] = &["created", "open", "unknown"];
 
 impl Source {
+    /// Whether it is this column, or SQL that names it.
+    fn reads(&self, column: &str) -> bool {
+        match self {
+            Self::One(own) => own == column,
+            Self::Sql(sql) | Self::Where(sql) => vet::names_column(sql, column),
+            Self::Many(_) | Self::Value(_) | Self::Template(_) | Self::Parts(_) => false,
+        }
+    }
+
     /// The columns or status words that it names.
     pub fn words(&self) -> &[String] {
         match self {

@@ -14,7 +14,7 @@ pub fn text(path: &str) -> Option<&'static str> {
 /// The same with the files of `questions/parts` put in where a line names one: `{its_payment}`.
 pub(crate) fn with_parts(path: &str) -> Option<String> {
     let part = |line: &str| {
-        text(&format!(
+        with_parts(&format!(
             "questions/parts/{}.sql",
             line.trim().strip_prefix('{')?.strip_suffix('}')?
         ))
@@ -22,7 +22,7 @@ pub(crate) fn with_parts(path: &str) -> Option<String> {
     Some(
         text(path)?
             .split_inclusive('\n')
-            .map(|line| part(line).unwrap_or(line))
+            .map(|line| part(line).unwrap_or_else(|| line.to_owned()))
             .collect(),
     )
 }

@@ -1,7 +1,7 @@
 //! How a payment is linked to its idempotency record, and the conditions that find the rows of one operation.
 
 use super::relation::{Bound, entry_name};
-use super::schema::{OWN_KEY, column_sql};
+use super::schema::{OWN_KEY, source_sql};
 use super::sql::id_as;
 use super::{Relation, Schema, Source};
 
@@ -17,35 +17,39 @@ pub(super) enum Link {
     /// The payment row carries the key, and the scope where records have one.
     Key {
         scope: Option<Source>,
-        key: String,
+        key: Source,
     },
-    /// A column of the payment holds the same value as a role of the record.
+    /// A column or expression of the payment holds the same value as a role of the record.
     Shared {
         role: &'static str,
-        column: String,
+        value: Source,
     },
+}
+
+/// The role under which the payments keep an expression of their link, so that it is checked like any other.
+pub(super) fn expression_role(part: &str) -> String {
+    format!("record.{part}")
 }
 
 impl Schema {
     pub(super) fn link(&self) -> Link {
-        let Some(Source::Parts(parts)) = self
-            .table(Relation::Payments)
-            .and_then(|table| table.source("record"))
-        else {
+        let payments = self.bound(Relation::Payments);
+        let Some(Source::Parts(parts)) = payments.source("record") else {
             return Link::None;
         };
-        let column = |role: &str| parts.get(role).and_then(|columns| columns.first()).cloned();
-        if let Some(key) = column("key") {
-            let scope = parts.get("scope").map(|columns| match columns.as_slice() {
-                [only] => Source::One(only.clone()),
-                several => Source::Many(several.to_vec()),
-            });
+        let part = |role: &str| match parts.get(role)?.as_slice() {
+            [] => payments.source(&expression_role(role)).cloned(),
+            [only] => Some(Source::One(only.clone())),
+            several => Some(Source::Many(several.to_vec())),
+        };
+        if let Some(key) = part("key") {
+            let scope = part("scope");
             return Link::Key { scope, key };
         }
         let shared = INDIRECT.iter().find_map(|role| {
             Some(Link::Shared {
                 role,
-                column: column(role)?,
+                value: part(role)?,
             })
         });
         shared.unwrap_or(Link::None)
@@ -99,20 +103,17 @@ impl Schema {
                         .map_or("", |source| bound.type_of(source)),
                     scope,
                 );
-                let key = id_as(bound.type_of(&Source::One(own_key)), key);
+                let key = id_as(bound.type_of(&own_key), key);
                 format!("({alias}.scope_raw = {scope} AND {alias}.idempotency_key_raw = {key})")
             }
-            Link::Shared { role, column } => {
+            Link::Shared { role, value: own } => {
                 let record =
                     self.belongs_to_record(Relation::IdempotencyKeys, "linked", scope, key);
                 let value = format!(
                     "(SELECT linked.{role} FROM {} linked WHERE {record} LIMIT 1)",
                     entry_name(Relation::IdempotencyKeys)
                 );
-                format!(
-                    "{alias}.link_raw = {}",
-                    id_as(bound.type_of(&Source::One(column)), &value)
-                )
+                format!("{alias}.link_raw = {}", id_as(bound.type_of(&own), &value))
             }
         }
     }
@@ -136,11 +137,10 @@ impl Schema {
         let Link::Key { scope, key } = self.link() else {
             return false;
         };
-        let scope = scope.as_ref().map_or(&[][..], Source::words);
-        scope
-            .iter()
-            .chain([&key])
-            .all(|column| self.is_never_null(Relation::Payments, column))
+        scope.iter().chain([&key]).all(|source| {
+            let is_set = |column: &String| self.is_never_null(Relation::Payments, column);
+            !source.words().is_empty() && source.words().iter().all(is_set)
+        })
     }
 }
 
@@ -162,7 +162,6 @@ impl Bound<'_> {
                 ("idempotency_key_raw", self.id_raw(self.source(OWN_KEY))),
             ],
             Link::Key { scope, key } => {
-                let key = Source::One(key);
                 let scope_text = self.scope_text(scope.as_ref());
                 let key_text = self.id_text(Some(&key));
                 let (has_record, shown_scope, shown_key) = if self.schema.is_always_linked() {
@@ -195,20 +194,27 @@ impl Bound<'_> {
                     ("idempotency_key_raw", self.id_raw(Some(&key))),
                 ]
             }
-            Link::Shared { role, column } => {
-                let value = self
-                    .schema
-                    .bound(Relation::IdempotencyKeys)
-                    .parameter(&column_sql(&column), role);
-                let records = format!(
-                    "FROM {} linked WHERE linked.{role}_raw = {value}",
-                    entry_name(Relation::IdempotencyKeys)
-                );
+            Link::Shared { role, value: own } => {
+                let keys = self.schema.bound(Relation::IdempotencyKeys);
+                let value = keys.parameter(&source_sql(&own).unwrap_or_default(), role);
                 // The order is one that no index has, so that the record is always found through the link.
-                let of_record = |name: &str| {
+                let linked = |name: &str, value: &str| {
                     format!(
-                        "(SELECT linked.{name} {records} ORDER BY linked.scope || linked.key LIMIT 1)"
+                        "(SELECT linked.{name} FROM {} linked WHERE linked.{role}_raw = {value} \
+                         ORDER BY linked.scope || linked.key LIMIT 1)",
+                        entry_name(Relation::IdempotencyKeys)
                     )
+                };
+                // The record's columns must not hide the payment's, which an expression may name without a table.
+                let of_record = |name: &str| {
+                    if matches!(own, Source::Sql(_)) {
+                        format!(
+                            "(SELECT {} FROM (SELECT {value} AS value) own)",
+                            linked(name, "own.value")
+                        )
+                    } else {
+                        linked(name, &value)
+                    }
                 };
                 vec![
                     (
@@ -218,7 +224,7 @@ impl Bound<'_> {
                     ("key", format!("coalesce({}, {id})", of_record("key"))),
                     ("has_record", format!("({} IS NOT NULL)", of_record("key"))),
                     ("needs_record", no_record),
-                    ("link_raw", self.id_raw(Some(&Source::One(column)))),
+                    ("link_raw", self.id_raw(Some(&own))),
                     ("idempotency_key", of_record("key")),
                     ("idempotency_key_raw", "NULL::text".to_owned()),
                 ]

@@ -71,6 +71,8 @@ pub enum NamedQuery {
     Outcome,
     /// What earlier runs of a plan have done.
     Applied,
+    /// The results that contradicted their plans.
+    Contradictions,
     /// The actions of a time or a ticket, for an incident report.
     Actions,
     /// The environment that is recorded in the database.
@@ -106,13 +108,16 @@ impl NamedQuery {
     pub fn is_long(self) -> bool {
         matches!(
             self,
-            Self::Chain | Self::Applied | Self::Actions | Self::Approvals
+            Self::Chain | Self::Applied | Self::Contradictions | Self::Actions | Self::Approvals
         )
     }
 
     /// How much of schema `unstuck` it reads.
     pub fn needs(self) -> Installed {
-        if matches!(self, Self::Requests | Self::Acknowledged | Self::LiveState) {
+        if matches!(
+            self,
+            Self::Requests | Self::Acknowledged | Self::LiveState | Self::Contradictions
+        ) {
             Installed::Current
         } else if matches!(self, Self::Reports | Self::Breaks) {
             Installed::Reports

@@ -15,7 +15,9 @@ use monitor::store_error::StoreError;
 use payments::application::Application;
 use payments::policy::RulePolicy;
 use payments::rule::Rule;
-use payments::terms::{DirectWrites, Orders, PaymentRow, RecordWrite, StagingCharges};
+use payments::terms::{
+    ColumnWrite, DirectWrites, MappingVersion, Orders, PaymentRow, RecordWrite, StagingCharges,
+};
 use payments::time::Seconds;
 use triage::case::OrderPaid;
 
@@ -88,12 +90,18 @@ impl Installed {
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct Effects {
     pub record: RecordWrite,
+    pub updates_payment: bool,
     /// Whether it inserts the payment of an operation that has none.
     pub inserts_payment: bool,
     /// The relation whose attempt it raises.
     pub attempt_on: Option<Relation>,
     /// Whether the inserted payment names its order.
     pub needs_order: bool,
+    pub order: ColumnWrite,
+    /// Whether it renews the record's `expires_at`.
+    pub expiry: ColumnWrite,
+    /// The relations in whose `provider_ref` it stores the charge's id.
+    pub charge_on: [Option<Relation>; 2],
 }
 
 /// What the mapping says about finishing and holding an operation.
@@ -122,6 +130,8 @@ pub struct Profile {
     pub terms: WriteTerms,
     pub direct_writes: DirectWrites,
     pub application: Option<Application>,
+    /// What plans are bound to. It is set only where the current schema `unstuck` is installed.
+    pub version: Option<MappingVersion>,
     /// Signals that `get_pulse` has no row for because there is no table for them, and why.
     pub signals_off: BTreeMap<Signal, String>,
     /// The statement of every query, or why it cannot run. `CannotAnswer` means that it is turned
@@ -176,6 +186,7 @@ impl Profile {
             terms: WriteTerms::default(),
             direct_writes: DirectWrites::default(),
             application: None,
+            version: None,
             signals_off: BTreeMap::new(),
             replacements: Vec::new(),
             queries: NamedQuery::all()

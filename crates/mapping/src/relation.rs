@@ -5,7 +5,7 @@
 
 use std::sync::LazyLock;
 
-use super::finish::{Piece, STEP_COLUMNS, pieces};
+use super::finish::{Piece, STEP_COLUMNS, Step, pieces};
 use super::link::Link;
 use super::schema::{OWN_KEY, column_sql, source_sql};
 use super::sql::{self, literal, quoted};
@@ -67,7 +67,14 @@ impl<'s> Bound<'s> {
     }
 
     pub(super) fn type_of(&self, source: &Source) -> &'s str {
-        self.schema.type_of(self.relation, source)
+        let own = self.schema.type_of(self.relation, source);
+        // Two spellings of an order's id are one order if its own table says so.
+        let orders = self.schema.table(Relation::Orders);
+        let order_id = orders.and_then(|orders| orders.source("id"));
+        let ignores_case = sql::is_text(own)
+            && self.source("order_id") == Some(source)
+            && order_id.is_some_and(|id| self.schema.type_of(Relation::Orders, id) == sql::CITEXT);
+        if ignores_case { sql::CITEXT } else { own }
     }
 
     /// What follows the select list.
@@ -161,8 +168,8 @@ impl<'s> Bound<'s> {
             Relation::ProviderCalls if !self.table.has("charge") => {
                 columns.push(("is_charge", "true".to_owned()));
             }
-            Relation::Orders
-            | Relation::Attempts
+            Relation::Orders => columns.extend(self.order_columns()),
+            Relation::Attempts
             | Relation::Refunds
             | Relation::ApiRequests
             | Relation::ProviderCalls
@@ -198,6 +205,29 @@ impl<'s> Bound<'s> {
             ),
             ("currency", self.currency()),
         ]
+    }
+
+    /// What the guard knows about an order. `[finish]` supplies the status and its paid value where the mapping lacks them.
+    fn order_columns(&self) -> Vec<(&'static str, String)> {
+        let status = text(self.schema.order_status().as_ref());
+        let is_served = match self.schema.order_status_after(Step::Adopt) {
+            Some(paid) if !self.table.has("paid") => format!("{status} = {}", literal(&paid)),
+            Some(_) | None => self.state("paid"),
+        };
+        vec![
+            ("guarded_status", status),
+            ("is_served", format!("({is_served})")),
+            ("row_version", self.row_version().to_owned()),
+        ]
+    }
+
+    /// Equal values do not show that nobody wrote the row: a lock can be taken and freed again.
+    fn row_version(&self) -> &'static str {
+        if self.has_xmin() && self.schema.writes == WriteSupport::OneServer {
+            "(ROW(t.*)::text || '@' || t.xmin::text)"
+        } else {
+            "ROW(t.*)::text"
+        }
     }
 
     fn record_columns(&self) -> Vec<(&'static str, String)> {
@@ -247,11 +277,13 @@ impl<'s> Bound<'s> {
         } else {
             NO_TIME.to_owned()
         };
-        // Equal values do not show that nobody wrote the row: a lock can be taken and freed again.
-        let row_version = if self.has_xmin() && self.schema.writes == WriteSupport::OneServer {
-            "(ROW(t.*)::text || '@' || t.xmin::text)"
-        } else {
-            "ROW(t.*)::text"
+        // Once a record is finished, a column that is also its expiry no longer holds a lease.
+        let lease_until = match self.source("expires_at") {
+            Some(expiry) if self.source("lease_until") == Some(expiry) => format!(
+                "CASE WHEN ({}) IS NOT TRUE THEN {lease_until} END",
+                self.one_of(&["done", "failed"])
+            ),
+            Some(_) | None => lease_until,
         };
         vec![
             ("lease_until", lease_until),
@@ -261,7 +293,7 @@ impl<'s> Bound<'s> {
                 format!("coalesce({changed_at}, {created_at})"),
             ),
             ("row_text", "ROW(t.*)::text".to_owned()),
-            ("row_version", row_version.to_owned()),
+            ("row_version", self.row_version().to_owned()),
         ]
     }
 
@@ -422,6 +454,15 @@ impl<'s> Bound<'s> {
             .flat_map(Source::words);
         let words: Vec<String> = words.map(|word| literal(word)).collect();
         match self.source("status") {
+            Some(status)
+                if self.schema.is_for_functions
+                    && self.type_of(status) == sql::CITEXT
+                    && !words.is_empty() =>
+            {
+                let words: Vec<String> =
+                    words.iter().map(|word| format!("lower({word})")).collect();
+                format!("{} IN ({})", self.id_raw(Some(status)), words.join(", "))
+            }
             Some(Source::One(status)) if !words.is_empty() => {
                 format!("{} IN ({})", quoted(status), words.join(", "))
             }
@@ -432,8 +473,17 @@ impl<'s> Bound<'s> {
         }
     }
 
-    /// An id in its own type where that can be compared, else as text.
+    /// An id in the form in which it is compared.
     pub(super) fn id_raw(&self, source: Option<&Source>) -> String {
+        if source.is_some_and(|source| self.type_of(source) == sql::CITEXT) {
+            format!("lower({})", self.id_text(source))
+        } else {
+            self.id_value(source)
+        }
+    }
+
+    /// An id in its own type where that can be compared, else as text.
+    pub(super) fn id_value(&self, source: Option<&Source>) -> String {
         let own = source.filter(|source| sql::has_own_type(self.type_of(source)));
         own.and_then(source_sql)
             .unwrap_or_else(|| self.id_text(source))
@@ -570,7 +620,7 @@ impl<'s> Bound<'s> {
         let source = match (role, self.schema.link()) {
             ("changed_at", _) => self.changed(),
             (OWN_KEY, Link::Key { key, .. }) => {
-                linked_key = Source::One(key);
+                linked_key = key;
                 Some(&linked_key)
             }
             _ => self.source(role),

@@ -98,6 +98,7 @@ const IDEMPOTENCY_KEYS: Roles = &[
     ("amount", Amount, false),
     AMOUNT_UNIT,
     ("currency", Text, false),
+    ("expires_at", Time, false),
     ("kept_for", Duration, false),
     ("created_at", Time, true),
     ("updated_at", Time, false),
@@ -114,6 +115,8 @@ const ORDERS: Roles = &[
     ("email", Text, false),
     ("status", Text, false),
     ("paid", State, false),
+    ("cancelled", State, false),
+    ("attempt", Number, false),
     ONLY,
 ];
 

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use super::catalog::{self, Catalog, CatalogTable};
-use super::finish::{self, Finish, Step};
+use super::finish::{self, Expression, Finish, Step};
 use super::sql::quoted;
 use super::vet::{tables_read_by, vetted, with_tables_replaced};
 use super::{Kind, Mapping, Placed, Relation, Source, Table, WriteSupport, built_in};
@@ -31,6 +31,12 @@ pub struct Schema {
     pub(super) catalog: Catalog,
     /// The types of what the catalogue cannot tell: expressions, and the columns of a SELECT. The key is the SQL.
     pub(super) described: BTreeMap<(Relation, String), String>,
+    /// The type of each expression of `[finish]` by its table, or the reason why the server rejects it.
+    pub(super) expression_types: BTreeMap<(String, Expression), Result<String, String>>,
+    /// Why `[finish]` does not fit the tables. They can still be read.
+    finish_mistake: Option<String>,
+    /// Whether SQL is generated for the installed functions, whose search path has only `pg_catalog`.
+    pub(super) is_for_functions: bool,
     pub(super) writes: WriteSupport,
     /// The script of the indexes that a built-in mapping was measured with.
     pub(super) shipped_indexes: Option<&'static str>,
@@ -39,7 +45,8 @@ pub struct Schema {
 /// Checks a mapping against the database. Without one, the database must have the tables of the built-in mapping.
 ///
 /// # Errors
-/// A table or column that is not there or does not fit, with the line of the configuration that names it.
+/// A table or column that is not there or does not fit, with the line of the configuration that names it. A mistake in `[finish]`
+/// is no error here: see [`Schema::finish_mistake`].
 pub async fn resolve(
     mapping: Option<&Mapping>,
     writes: WriteSupport,
@@ -62,7 +69,8 @@ pub async fn resolve(
     for (relation, table) in schema.mapping.tables.clone() {
         schema.check_table(relation, &table, reading).await?;
     }
-    finish::check(&schema)?;
+    finish::describe_expressions(&mut schema, reading).await?;
+    schema.finish_mistake = finish::check(&schema).err();
     Ok(schema)
 }
 
@@ -120,6 +128,9 @@ impl Schema {
             mapping,
             catalog,
             described: BTreeMap::new(),
+            expression_types: BTreeMap::new(),
+            finish_mistake: None,
+            is_for_functions: false,
             writes,
             shipped_indexes: None,
         }
@@ -137,6 +148,24 @@ impl Schema {
     /// What the catalogue says about a relation that is a table or a view.
     pub(super) fn found(&self, relation: Relation) -> Option<&CatalogTable> {
         self.catalog.get(&self.table(relation)?.from)
+    }
+
+    /// The first mistake in `[finish]`, with its line and what to write. Nothing is installed or resumed while there is one.
+    pub fn finish_mistake(&self) -> Option<&str> {
+        self.finish_mistake.as_deref()
+    }
+
+    /// The quoted name of a relation's table with its schema; empty for a SELECT.
+    pub fn whole_name(&self, relation: Relation) -> String {
+        self.found(relation)
+            .map(CatalogTable::whole_name)
+            .unwrap_or_default()
+    }
+
+    /// The type of a column of a relation's table; empty if there is none.
+    pub(super) fn column_type(&self, relation: Relation, column: &str) -> &str {
+        let found = self.found(relation).and_then(|table| table.column(column));
+        found.map_or("", |column| &column.type_name)
     }
 
     /// The mapped tables whose rows are on other servers.

@@ -31,8 +31,50 @@ pub(super) fn is_integer(type_name: &str) -> bool {
     ["int2", "int4", "int8"].contains(&type_name)
 }
 
-/// An id as a column's type, so that the column's index is used. A text that does not fit the type becomes NULL.
+/// The type whose values are equal whatever their letter case. Its operators are not on the installed functions' search path, so
+/// such ids are compared in lower case.
+pub(super) const CITEXT: &str = "citext";
+
+/// The families of types between which a value needs a conversion.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub(super) enum TypeClass {
+    Text,
+    Integer,
+    /// A number that may have a fraction.
+    Number,
+    Time,
+    Boolean,
+    Json,
+    Bytes,
+    Other,
+}
+
+impl TypeClass {
+    pub(super) fn of(type_name: &str) -> Self {
+        match type_name {
+            text if is_text(text) || text == CITEXT => Self::Text,
+            integer if is_integer(integer) => Self::Integer,
+            "numeric" | "float4" | "float8" => Self::Number,
+            "timestamptz" | "timestamp" | "date" => Self::Time,
+            "bool" => Self::Boolean,
+            "json" | "jsonb" => Self::Json,
+            "bytea" => Self::Bytes,
+            _ => Self::Other,
+        }
+    }
+}
+
+/// An id in the form in which it is compared with a column of this type.
 pub(super) fn id_as(type_name: &str, value: &str) -> String {
+    if type_name == CITEXT {
+        format!("lower({value}::text)")
+    } else {
+        id_value(type_name, value)
+    }
+}
+
+/// An id as a column's type, so that the column's index is used. A text that does not fit the type becomes NULL.
+pub(super) fn id_value(type_name: &str, value: &str) -> String {
     let when = |fits: &str, cast: &str| {
         format!("CASE WHEN {value}::text ~ '{fits}' THEN {value}::text::{cast} END")
     };

@@ -4,11 +4,12 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use strum::VariantArray as _;
 
-use super::finish::{self, LateWorker};
+use super::finish::{self, LateWorker, Step};
 use super::link::Link;
 use super::relation::entry_name;
 use super::schema::OWN_KEY;
-use super::{Relation, Schema, Table, UNFINISHED};
+use super::sql::CITEXT;
+use super::{Relation, Schema, Source, Table, UNFINISHED};
 use crate::library;
 use crate::profile::Installed;
 use crate::statement::Checked;
@@ -248,6 +249,32 @@ impl Schema {
             (_, "") => return Ok(()),
             (_, "unfinished") => (table.has_unfinished_state(), UNFINISHED.join(", ")),
             (_, "leased") => (table.has_lease(), "lease_until".to_owned()),
+            (Relation::Orders, "written") => (self.updates(relation), "[finish]".to_owned()),
+            (Relation::Orders, "finished_here") => (
+                [Step::Adopt, Step::Fail]
+                    .iter()
+                    .any(|step| !finish::statements(self, *step).is_empty()),
+                "[finish]".to_owned(),
+            ),
+            (Relation::Orders, "served") => (
+                table.has("paid")
+                    && self.has("payments.once").is_ok()
+                    && self
+                        .has("payments.order_id")
+                        .or_else(|_| self.has("idempotency_keys.order_id"))
+                        .is_ok(),
+                "paid".to_owned(),
+            ),
+            (Relation::Orders, "paid_by_status") => (
+                !matches!(table.source("paid"), Some(Source::Where(_))),
+                "paid".to_owned(),
+            ),
+            (_, "caseless_order") => (
+                table
+                    .source("order_id")
+                    .is_some_and(|id| self.bound(relation).type_of(id) == CITEXT),
+                "order_id".to_owned(),
+            ),
             (Relation::Payments, "record_key") => (
                 matches!(self.link(), Link::Key { .. }),
                 "record = { key = … }".to_owned(),

@@ -109,6 +109,15 @@ fn wrong(place: &str, at: Place, why: &str) -> StoreError {
     }
 }
 
+/// Whether SQL that passed the gate has this name outside its string literals.
+pub(super) fn names_column(sql: &str, column: &str) -> bool {
+    let tokens = Tokenizer::new(&PostgreSqlDialect {}, sql).tokenize();
+    tokens.unwrap_or_default().iter().any(|token| {
+        matches!(token, Token::Word(word)
+            if word.value == column || (word.quote_style.is_none() && word.value.to_lowercase() == column))
+    })
+}
+
 /// The names that may be tables in a relation's `from` and in its expressions. The catalogue says which of them are.
 pub(super) fn tables_read_by(table: &Table) -> Vec<String> {
     let mut names = Vec::new();

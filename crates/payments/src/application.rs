@@ -12,6 +12,7 @@ use std::collections::BTreeMap;
 use serde::{Deserialize, Serialize};
 
 use crate::evidence::Observed;
+use crate::live::key_text;
 use crate::payment::PaymentStatus;
 use crate::record::{RecordDetail, RecordStatus};
 use crate::recovery::Step;
@@ -54,6 +55,8 @@ pub struct Instruction {
     pub event: Option<ChargeEvent>,
     /// The command that a resume runs.
     pub command: Option<CommandLine>,
+    /// The reason why the declared command cannot be run for this operation.
+    pub not_runnable: Option<NotRunnable>,
 }
 
 /// Whether the rows show a payment as paid.
@@ -76,6 +79,27 @@ impl Application {
     pub fn needs_event(&self) -> bool {
         let event = Part::Value(Placeholder::Event);
         self.event.is_some() || self.templates().any(|text| text.0.contains(&event))
+    }
+
+    /// A text that changes whenever the step does. It goes into a plan's hash.
+    pub fn identity(&self) -> String {
+        let text = |template: &Template| {
+            let parts = template.0.iter().map(|part| match part {
+                Part::Text(text) => key_text(["text", text]),
+                Part::Value(name) => key_text(["value", &name.to_string()]),
+            });
+            key_text(parts)
+        };
+        let command = self.command.iter().flat_map(|command| {
+            let head = [command.program.clone(), command.timeout.0.to_string()];
+            head.into_iter().chain(command.arguments.iter().map(text))
+        });
+        key_text([
+            key_text(&self.event),
+            key_text(self.step.iter().map(text)),
+            key_text(self.step_without_ref.iter().map(text)),
+            key_text(command),
+        ])
     }
 
     fn templates(&self) -> impl Iterator<Item = &Template> {
@@ -123,6 +147,7 @@ impl Instruction {
             Err(why) => {
                 let sentence = format!("The command in [finish] cannot be run: {why}.");
                 instruction.sentences.push(sentence);
+                instruction.not_runnable = Some(why);
             }
         }
         Some(instruction)
@@ -136,6 +161,7 @@ impl Instruction {
             sentences: vec![sentence.to_owned()],
             event: None,
             command: None,
+            not_runnable: None,
         })
     }
 
@@ -169,6 +195,7 @@ impl Instruction {
             sentences: vec![sentence],
             event: Some(event),
             command: None,
+            not_runnable: None,
         })
     }
 
@@ -191,6 +218,7 @@ impl Instruction {
             sentences: resend.chain(text.map(|text| text.show(values))).collect(),
             event,
             command: None,
+            not_runnable: None,
         }
     }
 }

@@ -13,6 +13,7 @@ use super::time::{self, Instant};
 
 mod attribution;
 mod details;
+mod other_records;
 mod owner;
 pub mod reported;
 mod unknown_id;

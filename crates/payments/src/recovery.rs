@@ -12,6 +12,7 @@ mod database;
 mod found;
 mod not_found;
 mod overdue;
+mod served;
 
 use super::calibration::Calibration;
 use super::evidence::reported::{self, ReportedChange};
@@ -181,7 +182,7 @@ pub fn next_step(
         .weigh(),
         LookupOutcome::NotFound { .. } => case.absent(latest),
     };
-    case.unless_a_worker_may_write(case.unless_overdue(decision, latest))
+    case.unless_a_worker_may_write(case.unless_unserved(case.unless_overdue(decision, latest)))
 }
 
 /// The two look-ups that together prove that nothing was charged, the earlier first; `None` while nothing is proven.
@@ -234,9 +235,10 @@ impl<'a> Case<'a> {
         if !lease.is_live(self.now) || lease.holder.as_ref() == Some(caller) {
             return None;
         }
-        let until = lease
-            .until
-            .map_or_else(|| "an unknown time".to_owned(), time::clock);
+        let until = lease.until.map_or_else(
+            || "an unknown time".to_owned(),
+            |until| time::dated(until, self.now),
+        );
         let holder = lease
             .holder
             .as_ref()
@@ -260,7 +262,7 @@ impl<'a> Case<'a> {
             Some(gone) if ends && self.now <= gone => {
                 let why = format!(
                     "A worker may still be running until {} and could overwrite a resume.",
-                    time::clock(gone)
+                    time::dated(gone, self.now)
                 );
                 Decision::wait(1, why, gone)
             }
@@ -307,7 +309,7 @@ impl<'a> Case<'a> {
             &gone.provider_ref,
             gone.class,
             gone.money(),
-            time::clock(at),
+            time::dated(at, self.now),
         );
         Some(format!(
             "The look-up at {at} found {name} ({class}, {money}), but the latest look-up \

@@ -4,11 +4,17 @@
 //! The defaults describe a service with a record, an attempt counter and a payment row that is
 //! written first.
 
+mod order_effect;
+mod rows;
+
 use serde::{Deserialize, Serialize};
 
 use super::application::{Application, StepFacts};
 use super::ids::{OrderId, ProviderKey, RecordId};
 use super::time::{Instant, Seconds};
+
+pub use order_effect::OrderEffect;
+pub use rows::{DatabaseLimit, KeyPayment, OrderFacts, OrderStanding, RowFacts};
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct OperationTerms {
@@ -32,6 +38,20 @@ pub struct OperationTerms {
     pub application: Option<Box<Application>>,
     #[serde(default, skip_serializing_if = "StepFacts::is_empty")]
     pub step_facts: StepFacts,
+    #[serde(default, skip_serializing_if = "RowFacts::is_empty")]
+    pub rows: RowFacts,
+    /// The mapping that plans are bound to. `None` if schema `unstuck` is not installed.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub mapping: Option<MappingVersion>,
+}
+
+/// Identifies a mapping with its `[finish]`.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct MappingVersion {
+    /// The hash of the installed functions, which the database compares with its own.
+    pub installed: String,
+    /// The hash of the roles and of the application's step.
+    pub settings: String,
 }
 
 /// Whether the configuration could let the installed function write the service's rows.
@@ -73,12 +93,36 @@ pub struct Writes {
     pub raises_attempt: bool,
     pub payment: PaymentWrite,
     pub record: RecordWrite,
+    #[serde(default)]
+    pub order: ColumnWrite,
+    /// Whether the step renews the record's `expires_at`.
+    #[serde(default)]
+    pub expiry: ColumnWrite,
+    /// Whether the step stores the charge's id in one of the operation's rows.
+    #[serde(default)]
+    pub charge: ColumnWrite,
+}
+
+/// Whether a step of `[finish]` sets something.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum ColumnWrite {
+    #[default]
+    None,
+    Written,
+    /// The step does not, but a table that it writes has triggers, which may.
+    LeftToTriggers,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum PaymentWrite {
+    /// The operation has no payment row, and none is inserted.
     None,
+    /// The step writes no payment row for any operation.
+    Never,
+    /// The payment is already final, so only its record is finished.
+    Kept,
     Update,
     Insert,
     /// The new row names its order, so the order must be known.
@@ -160,6 +204,9 @@ impl Default for OperationTerms {
                 raises_attempt: true,
                 payment: PaymentWrite::Update,
                 record,
+                order: ColumnWrite::None,
+                expiry: ColumnWrite::None,
+                charge: ColumnWrite::Written,
             })
         };
         Self {
@@ -174,6 +221,22 @@ impl Default for OperationTerms {
             key_owners: Vec::new(),
             application: None,
             step_facts: StepFacts::default(),
+            rows: RowFacts::default(),
+            mapping: None,
         }
+    }
+}
+
+impl OperationTerms {
+    /// Whether the service answers a decline in its record alone, and keeps no payment row for it.
+    pub fn fails_without_payment(&self) -> bool {
+        matches!(
+            self.fail,
+            Finisher::Function(Writes {
+                payment: PaymentWrite::Never,
+                record: RecordWrite::Done { .. },
+                ..
+            })
+        )
     }
 }

@@ -94,15 +94,24 @@ pub fn clock(instant: Instant) -> String {
     instant.format("%H:%M:%SZ").to_string()
 }
 
-/// The time of day without seconds, with the date when it is more than twelve hours away from `now`.
+/// The time of day with seconds, and with its date unless that is the date of `now`.
+pub fn dated(instant: Instant, now: Instant) -> String {
+    if end_of_time(instant).is_some() || instant.date_naive() == now.date_naive() {
+        clock(instant)
+    } else {
+        stamp(instant)
+    }
+}
+
+/// The time of day without seconds, and with its date unless that is the date of `now`.
 pub fn since(instant: Instant, now: Instant) -> String {
     if let Some(end) = end_of_time(instant) {
         return end.to_owned();
     }
-    if age(instant, now) > Seconds(12 * 3_600) || age(now, instant) > Seconds(12 * 3_600) {
-        instant.format("%Y-%m-%d %H:%MZ").to_string()
-    } else {
+    if instant.date_naive() == now.date_naive() {
         instant.format("%H:%MZ").to_string()
+    } else {
+        instant.format("%Y-%m-%d %H:%MZ").to_string()
     }
 }
 

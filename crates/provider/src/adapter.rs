@@ -83,6 +83,7 @@ pub struct Adapter {
     /// The time after which a declined charge ends its payment, even without a complete look-up.
     pub decline_final_after: Option<Seconds>,
     pub caveats: Caveats,
+    pub confirms: Confirms,
     /// The provider's treatment of the uncaptured part of an authorisation hold.
     pub uncaptured: Uncaptured,
     /// The form in which the payment service sends its key to the provider.
@@ -420,4 +421,13 @@ pub enum Proof {
     Absence,
     /// It proves nothing, because the provider also returns it for some payments that exist.
     None,
+}
+
+/// Who can confirm a Stripe payment intent again after a decline.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+pub enum Confirms {
+    #[default]
+    Customer,
+    /// Only the team's server, which never does.
+    Server,
 }

@@ -1,6 +1,7 @@
 //! Runs the look-ups of an adapter: sends the requests, page by page, and collects the results.
 
 mod account_list;
+mod decline;
 mod follow;
 mod follow_up;
 mod hosted;
@@ -393,6 +394,7 @@ impl<'a> Asking<'a> {
             }
         }
         let charge = self.with_disputes(charge, &mut trace.steps).await;
+        let charge = Box::pin(self.with_final_decline(charge, &mut trace.steps)).await;
         charge.whole.map(Some).map_err(no_response)
     }
 

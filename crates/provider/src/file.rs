@@ -108,6 +108,7 @@ fn adapter(mut top: Section<'_>) -> Adapter {
         locations: BTreeSet::new(),
         decline_final_after: duration(&mut top, "decline_final_after"),
         caveats: top.section("limits").map(caveats).unwrap_or_default(),
+        confirms: super::adapter::Confirms::default(),
         key_encoding: value(&mut top, "key_encoding", |word| {
             one_of(
                 word,

@@ -5,7 +5,7 @@ use strum::VariantArray as _;
 use payments::calibration::CalibrationReport;
 use payments::links::{LinkColumn, LinkTarget, Links};
 
-use super::adapter::{Adapter, Consistency, LookUp, Shape};
+use super::adapter::{Adapter, Confirms, Consistency, LookUp, Shape};
 use super::declared::Section;
 use super::file::{duration, headers, timeout};
 use super::json::Pointer;
@@ -19,6 +19,7 @@ impl Adapter {
             self.links = read_links(links);
         }
         self.read_reference(section);
+        self.read_confirms(section);
         self.apply(&self.links.clone());
         if let Some(parameters) = section.section("list_parameters") {
             self.read_list_parameters(parameters);
@@ -52,6 +53,19 @@ impl Adapter {
             Some(field) => return self.links.set(*column.get_ref(), field.dotted()),
         };
         section.wrong(&column.span(), format!("`reference`: {mistake}"));
+    }
+
+    fn read_confirms(&mut self, section: &mut Section<'_>) {
+        let is_stripe = self.kind == "stripe";
+        let parse = |word: &str| match word {
+            "customer" => Ok(Confirms::Customer),
+            "server" if is_stripe => Ok(Confirms::Server),
+            "server" => Err("can be \"server\" only with the adapter `stripe`".to_owned()),
+            _ => Err("must be one of: customer, server".to_owned()),
+        };
+        if let Some(confirms) = section.parsed("confirms", parse) {
+            self.confirms = confirms.into_inner();
+        }
     }
 
     fn read_list_parameters(&mut self, mut section: Section<'_>) {

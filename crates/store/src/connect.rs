@@ -21,6 +21,7 @@ use mapping::calls;
 use mapping::install::Generated;
 use mapping::named_query::NamedQuery;
 use mapping::profile::{Installed, NOT_INSTALLED, Profile, UPGRADE};
+use mapping::readiness;
 use mapping::statement::Checked;
 use mapping::{Schema, WriteSupport};
 use monitor::store_error::StoreError;
@@ -111,6 +112,8 @@ impl Asking<'_> {
 const SERVER: &str = "SELECT pg_catalog.current_setting('server_version') AS version, \
     pg_catalog.current_database()::text AS database, session_user::text AS role, \
     pg_catalog.pg_is_in_recovery() AS standby, \
+    pg_catalog.current_setting('default_transaction_isolation') = 'read committed' \
+        AND pg_catalog.current_setting('default_transaction_read_only') = 'off' AS has_usual_transactions, \
     EXISTS (SELECT 1 FROM pg_catalog.pg_extension e WHERE e.extname = 'citus') AS citus";
 
 /// The function that says which mapping schema `unstuck` was installed for.
@@ -128,10 +131,11 @@ struct Server {
     database: String,
     role: String,
     standby: bool,
+    has_usual_transactions: bool,
     citus: bool,
 }
 
-rows! { Server { version, database, role, standby, citus } }
+rows! { Server { version, database, role, standby, has_usual_transactions, citus } }
 
 /// Returns the requests with which every inspection begins.
 pub(super) fn first_requests() -> Ahead {
@@ -192,6 +196,12 @@ pub(super) async fn inspect(
     let mut bound = glance(options, reading).await?;
     bound.plan(options, reading).await;
     bound.list_off();
+    let unsafe_to_write = match readiness::blocking_problem(&bound.schema, reading).await {
+        Ok(problem) => problem.map(|problem| problem.sentences()),
+        Err(why) => Some(format!(
+            "The mapping could not be checked against the rows: {why}."
+        )),
+    };
     reading.prefetch(bound.requests_about_rights()).await;
     let denied: Vec<String> = reading.own(DENIED, &[]).await?;
     if let Some(name) = reading.own(operator_role::QUERY, &[]).await?.pop() {
@@ -220,7 +230,12 @@ pub(super) async fn inspect(
     };
     let closed = Request::ALL
         .iter()
-        .filter_map(|asked| Some((*asked, why_not(asked.function()?)?)))
+        .filter_map(|asked| {
+            let writes_rows = matches!(asked, Request::Resume | Request::Hold);
+            let why =
+                why_not(asked.function()?).or(unsafe_to_write.clone().filter(|_| writes_rows));
+            Some((*asked, why?))
+        })
         .collect();
     let read_only = bound
         .may_change(options, environment, reading)
@@ -253,6 +268,11 @@ impl Bound {
             requests.extend(calls.map(|call| reading::Request::validity(&call)));
         }
         Ahead::new(requests, Then::Commit)
+    }
+
+    /// Whether a transaction is READ COMMITTED and may write, unless it asks for something else.
+    pub(super) fn has_usual_transactions(&self) -> bool {
+        self.server.has_usual_transactions
     }
 
     pub(super) fn was_standby(&self) -> bool {

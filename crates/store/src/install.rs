@@ -5,6 +5,7 @@
 
 use sqlx::{Decode, Executor, Postgres, Type};
 
+use super::act::call::BEGIN_WRITING;
 use super::error::{meaning, sqlstate};
 use super::options::{INSTALLER, StoreOptions};
 use super::reading::{Plans, Reading, only};
@@ -12,6 +13,7 @@ use super::scripted;
 use super::version;
 use mapping::install::Generated;
 use mapping::library;
+use mapping::readiness::{self, Problem};
 use mapping::{Mapping, Schema, WriteSupport};
 use monitor::store_error::StoreError;
 use payments::environment::Environment;
@@ -49,12 +51,18 @@ const OWN_ROLES: &[&str] = &[
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Script {
     pub(super) text: String,
+    warnings: Vec<String>,
 }
 
 impl Script {
     /// The whole script, comments included: it is made to be read.
     pub fn text(&self) -> &str {
         &self.text
+    }
+
+    /// The problems of the mapping that do not keep it from being installed.
+    pub fn warnings(&self) -> &[String] {
+        &self.warnings
     }
 
     /// The same script with roles of one database alone: their names end in `suffix`.
@@ -65,6 +73,7 @@ impl Script {
             text: roles.fold(self.text.clone(), |text, role| {
                 text.replace(&role, &format!("{role}{suffix}"))
             }),
+            warnings: self.warnings.clone(),
         }
     }
 }
@@ -85,6 +94,7 @@ pub fn script_of(schema: &Schema) -> Script {
         fixed(&[
             "migrations/3_structure",
             "target",
+            "migrations/4_functions",
             "log",
             "evidence",
             "actions",
@@ -95,6 +105,7 @@ pub fn script_of(schema: &Schema) -> Script {
         generated.rights(),
         generated.functions(),
         fixed(&[
+            "writing",
             "holds",
             "decisions",
             "command",
@@ -106,6 +117,7 @@ pub fn script_of(schema: &Schema) -> Script {
     ];
     Script {
         text: parts.join("\n"),
+        warnings: Vec::new(),
     }
 }
 
@@ -125,10 +137,23 @@ pub async fn script(
         } else {
             WriteSupport::OneServer
         };
-        mapping::resolve(mapping, writes, reading).await
+        let schema = mapping::resolve(mapping, writes, reading).await?;
+        if let Some(mistake) = schema.finish_mistake() {
+            return Err(StoreError::CannotAnswer {
+                why: mistake.to_owned(),
+            });
+        }
+        // The checks read rows, and a slow one must not keep the schema from being installed.
+        let warnings = match readiness::all_problems(&schema, reading).await {
+            Ok(problems) => problems.iter().map(Problem::sentences).collect(),
+            Err(why) => vec![format!(
+                "The mapping could not be checked against the rows ({why}). Run unstuck doctor."
+            )],
+        };
+        Ok((schema, warnings))
     };
     let mut reading = Reading::open(options, Plans::AsNeeded).await?;
-    let schema = reading
+    let checked = reading
         .read(
             options,
             options.read_within,
@@ -138,7 +163,11 @@ pub async fn script(
         )
         .await;
     reading.close().await;
-    Ok(script_of(&schema?))
+    let (schema, warnings) = checked?;
+    Ok(Script {
+        warnings,
+        ..script_of(&schema)
+    })
 }
 
 /// Returns the suffix of this database's role names, which is usually empty.
@@ -175,7 +204,7 @@ pub async fn apply(
     let mut session = options.open(INSTALLER).await?;
     let connection = &mut session.connection;
     let work = async {
-        connection.execute("BEGIN").await?;
+        connection.execute(BEGIN_WRITING).await?;
         connection.execute(sqlx::raw_sql(scripted(script))).await?;
         let name = sqlx::query(NAME)
             .bind(&environment.name)

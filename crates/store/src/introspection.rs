@@ -8,6 +8,7 @@ use crate::postgres::PgStore;
 use crate::reading::{Given, Reading, only};
 use mapping::database::{Columns, Database};
 use mapping::own_rules::Replacement;
+use mapping::readiness::{self, Problem};
 use mapping::statement::Checked;
 use monitor::store_error::StoreError;
 
@@ -23,6 +24,15 @@ impl PgStore {
             async |reading| mapping::columns_of(tables, reading).await,
         )
         .await
+    }
+
+    /// Returns the problems of the mapping that make a resume unsafe or incomplete.
+    pub async fn mapping_problems(&self) -> Result<Vec<Problem>, StoreError> {
+        let bound = self.bound().await?;
+        let work =
+            async |reading: &mut Reading| readiness::all_problems(&bound.schema, reading).await;
+        self.read_interactive(self.options.read_within, "checking the mapping", work)
+            .await
     }
 
     /// Connects, and returns what became of each file of `--queries`.
@@ -54,6 +64,10 @@ impl Database for Reading {
         arrays: &[Vec<String>],
     ) -> Result<Value, StoreError> {
         only(self.own(sql, &parameters(arrays)).await?)
+    }
+
+    async fn fetch_generated(&mut self, checked: &Checked) -> Result<Value, StoreError> {
+        only(self.ask(checked, &[]).await?)
     }
 
     async fn describe(&mut self, checked: &Checked) -> Result<Columns, StoreError> {

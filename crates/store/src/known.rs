@@ -5,9 +5,10 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use super::locked;
 use super::postgres::PgStore;
-use payments::evidence::{ChargeOwner, Evidence};
-use payments::ids::{OrderId, ProviderKey, RecordId};
+use payments::evidence::{ChargeOwner, Class, Evidence, Observed};
+use payments::ids::{OrderId, PaymentId, ProviderKey, RecordId};
 use payments::record::RecordDetail;
+use payments::terms::KeyPayment;
 
 /// How many operations are remembered. Beyond that all is forgotten, and learned again from the next look-up.
 const MOST_OPERATIONS: usize = 20_000;
@@ -16,6 +17,8 @@ const MOST_OPERATIONS: usize = 20_000;
 pub(super) struct Known {
     /// The order of an operation whose rows name none.
     pub order: Option<OrderId>,
+    /// The row that the charge was made for, if the key has several payment rows.
+    pub payment: Option<PaymentId>,
     /// Provider keys on charges that seem to be the operation's, though they are not its key.
     pub strange_keys: BTreeSet<ProviderKey>,
 }
@@ -54,12 +57,14 @@ impl PgStore {
         let keys: Vec<&ProviderKey> = keys
             .filter(|key| !key.as_str().is_empty() && Some(*key) != detail.provider_key.as_ref())
             .collect();
-        if order.is_none() && keys.is_empty() {
+        let payment = charged_row(detail, evidence);
+        if order.is_none() && payment.is_none() && keys.is_empty() {
             return false;
         }
         let before = self.known_of(&record.id);
         self.remember(&record.id, |known| {
             known.order = known.order.take().or(order.cloned());
+            known.payment = payment.cloned().or(known.payment.take());
             known.strange_keys.extend(keys.into_iter().cloned());
         });
         self.known_of(&record.id) != before
@@ -79,4 +84,38 @@ impl PgStore {
         }
         change(operations.entry(id.clone()).or_default());
     }
+}
+
+/// Returns another open row of the same key if a charge names it, and none names the row that was read.
+fn charged_row<'d>(detail: &'d RecordDetail, evidence: &Evidence) -> Option<&'d PaymentId> {
+    let own = KeyPayment {
+        payment: detail.record.payment.clone()?,
+        status: detail.record.payment_status.clone()?,
+        provider_ref: detail.record.provider_ref.clone(),
+        provider_key: detail.provider_key.clone(),
+    };
+    let names = |charge: &Observed, row: &KeyPayment, other: &KeyPayment| {
+        let has_own_key = row.provider_key.is_some()
+            && other.provider_key.is_some()
+            && row.provider_key != other.provider_key;
+        charge.reference.as_ref() == Some(&row.payment)
+            || row
+                .provider_ref
+                .as_ref()
+                .is_some_and(|stored| charge.is(stored))
+            || (has_own_key && charge.provider_key == row.provider_key)
+    };
+    let charges = || {
+        evidence
+            .charges()
+            .iter()
+            .filter(|charge| charge.class != Class::Failed)
+    };
+    let mut others = detail.terms.rows.key_payments.iter();
+    let charged = others.find(|other| {
+        !other.status.is_final()
+            && charges().any(|charge| names(charge, other, &own))
+            && !charges().any(|charge| names(charge, &own, other))
+    });
+    charged.map(|row| &row.payment)
 }

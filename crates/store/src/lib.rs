@@ -19,6 +19,7 @@ mod case;
 pub mod chain;
 mod citus;
 mod connect;
+pub mod contradictions;
 mod error;
 mod history;
 mod indexes;

@@ -17,8 +17,11 @@ use payments::application::StepFacts;
 use payments::environment::Environment;
 use payments::evidence::Evidence;
 use payments::ids::RecordId;
+use payments::payment::PaymentStatus;
 use payments::record::RecordDetail;
-use payments::terms::{Finisher, HoldKind, OperationTerms, PaymentWrite, RecordWrite, Writes};
+use payments::terms::{
+    ColumnWrite, Finisher, HoldKind, OperationTerms, PaymentWrite, RecordWrite, RowFacts, Writes,
+};
 
 /// How many look-ups of one record are read: enough for two that must agree, and their history.
 pub const MOST_LOOK_UPS: i64 = 50;
@@ -41,6 +44,7 @@ struct RecordRow {
     worker_lease: Option<payments::time::Instant>,
     has_open_record: bool,
     step_facts: StepFacts,
+    rows: RowFacts,
 }
 
 impl Field for RecordRow {
@@ -60,6 +64,10 @@ impl Field for RecordRow {
             worker_lease: reader.get("worker_lease")?,
             has_open_record: reader.get("has_open_record")?,
             step_facts: step_facts(reader)?,
+            rows: RowFacts {
+                expires_at: reader.get("expires_at")?,
+                ..reader.document("row_facts")?
+            },
         })
     }
 }
@@ -76,34 +84,58 @@ fn step_facts(reader: &Reader<'_>) -> Result<StepFacts, StoreError> {
 }
 
 impl RecordRow {
-    /// The operation with what the mapping means for it.
-    fn with_terms(self, profile: &Profile) -> RecordDetail {
-        let terms = &profile.terms;
-        let has_payment = self.detail.record.payment.is_some();
-        let has_row = |relation: Relation| {
-            if relation == Relation::Payments {
-                has_payment
-            } else {
-                self.has_open_record
-            }
+    /// Whether a step would write the operation's row of this relation.
+    fn has_row(&self, relation: Relation) -> bool {
+        if relation == Relation::Payments {
+            self.detail.record.payment.is_some()
+        } else {
+            self.has_open_record
+        }
+    }
+
+    /// What a step of `[finish]` writes for this operation.
+    fn writes(&self, effects: Effects) -> Writes {
+        let status = self.detail.record.payment_status.as_ref();
+        let payment = match (self.has_row(Relation::Payments), effects.inserts_payment) {
+            (true, _) if status.is_some_and(PaymentStatus::is_final) => PaymentWrite::Kept,
+            (_, false) if !effects.updates_payment => PaymentWrite::Never,
+            (true, _) => PaymentWrite::Update,
+            (false, true) if effects.needs_order => PaymentWrite::InsertWithOrder,
+            (false, true) => PaymentWrite::Insert,
+            (false, false) => PaymentWrite::None,
         };
-        let writes = |effects: Effects| Writes {
-            raises_attempt: effects.attempt_on.is_some_and(has_row),
-            payment: match (has_payment, effects.inserts_payment, effects.needs_order) {
-                (true, _, _) => PaymentWrite::Update,
-                (false, true, true) => PaymentWrite::InsertWithOrder,
-                (false, true, false) => PaymentWrite::Insert,
-                (false, false, _) => PaymentWrite::None,
-            },
+        let is_written = |relation: Relation| {
+            self.has_row(relation)
+                && (relation != Relation::Payments || payment != PaymentWrite::Kept)
+        };
+        let [on_payment, on_record] = effects.charge_on;
+        let stores_charge = on_payment.is_some()
+            || (on_record.is_some() && (self.has_open_record || self.rows.is_record_done));
+        Writes {
+            raises_attempt: effects.attempt_on.is_some_and(is_written),
+            payment,
             record: if self.has_open_record {
                 effects.record
             } else {
                 RecordWrite::None
             },
-        };
+            order: effects.order,
+            expiry: effects.expiry,
+            charge: if stores_charge {
+                ColumnWrite::Written
+            } else {
+                ColumnWrite::None
+            },
+        }
+    }
+
+    /// The operation with what the mapping means for it.
+    fn with_terms(self, profile: &Profile) -> RecordDetail {
+        let terms = &profile.terms;
+        let has_row = |relation: Relation| self.has_row(relation);
         let finisher = |effects: Option<Effects>| {
             effects.map_or(Finisher::Service, |effects| {
-                Finisher::Function(writes(effects))
+                Finisher::Function(self.writes(effects))
             })
         };
         let terms = OperationTerms {
@@ -124,6 +156,8 @@ impl RecordRow {
             key_owners: Vec::new(),
             application: profile.application.clone().map(Box::new),
             step_facts: self.step_facts,
+            rows: self.rows,
+            mapping: profile.version.clone(),
         };
         RecordDetail {
             terms,
@@ -217,9 +251,8 @@ impl RecordToRead<'_> {
     }
 
     fn requests(&self, bound: &Bound) -> impl Iterator<Item = Request> {
-        let [scope, key, _, order] = self.known.operation(self.id, 1);
         [
-            bound.request(NamedQuery::Record, &[scope, key, order]),
+            bound.request(NamedQuery::Record, &self.known.record(self.id)),
             bound.request(NamedQuery::Evidence, &Given::record(self.id, MOST_LOOK_UPS)),
             bound.request(NamedQuery::Approvals, &self.history()),
             bound.request(NamedQuery::Requests, &self.history()),
@@ -274,6 +307,16 @@ impl Known {
             .map_or(Given::Null, |order| Given::Text(order.as_str().to_owned()))
     }
 
+    /// The parameters of `get_record`.
+    fn record(&self, id: &RecordId) -> [Given; 4] {
+        let [scope, key, _, order] = self.operation(id, 1);
+        let payment = self
+            .payment
+            .as_ref()
+            .map(|payment| Given::Text(payment.as_str().to_owned()));
+        [scope, key, order, payment.unwrap_or(Given::Null)]
+    }
+
     /// The parameters of a query about an operation and its order.
     pub(super) fn operation(&self, id: &RecordId, most: i64) -> [Given; 4] {
         let [scope, key, most] = Given::record(id, most);
@@ -286,9 +329,8 @@ async fn read_detail(
     id: &RecordId,
     known: &Known,
 ) -> Result<Option<RecordDetail>, StoreError> {
-    let [scope, key, _, order] = known.operation(id, 1);
     let Some(row) = asking
-        .ask::<RecordRow>(NamedQuery::Record, &[scope, key, order])
+        .ask::<RecordRow>(NamedQuery::Record, &known.record(id))
         .await?
         .pop()
     else {

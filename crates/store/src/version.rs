@@ -6,7 +6,7 @@ use mapping::profile::Installed;
 use monitor::store_error::StoreError;
 
 /// The version that this program installs. Each one before it has a migration in `queries/install/migrations`.
-pub const CURRENT: i32 = 3;
+pub const CURRENT: i32 = 4;
 
 /// The catalogue is asked, because a login need not have any right in the schema. Versions 1 and 2 stored no number.
 const TRACES: &str = include_str!("version.sql");
@@ -54,6 +54,10 @@ pub(crate) async fn read(reading: &mut Reading) -> Result<(SchemaVersion, Instal
         Traces {
             has_number: true, ..
         } if number > CURRENT => (SchemaVersion::Newer(number), Installed::Current),
+        // Version 4 changed only functions, so every query can read version 3.
+        Traces {
+            has_number: true, ..
+        } if number < CURRENT => (SchemaVersion::Older(number), Installed::Current),
         Traces {
             has_number: true, ..
         } => (SchemaVersion::Current, Installed::Current),

@@ -15,6 +15,10 @@ SELECT coalesce(
   (SELECT format('Payment %s has the same key as %s, so it is not known which of them the charge belongs to. Escalate it.', o.id, ($1).payment_id)
   FROM payments o
   WHERE {payments o of ($1).scope, ($1).key} AND o.id <> ($1).payment_id AND o.status <> 'failed'
+    -- A retry may have left an unfinished row of the same purchase. It does not compete for a charge that is tied to this one. It can
+    -- hide another charge only if it was sent with another provider key.
+    AND (o.is_unfinished AND o.provider_ref IS NULL AND $2::text IS NOT NULL AND o.order_id IS NOT DISTINCT FROM ($1).order_id
+      AND ($3::text = 'succeeded' OR coalesce(o.provider_key, ($1).provider_key) = ($1).provider_key)) IS NOT TRUE
   ORDER BY o.id_raw LIMIT 1),
   (SELECT format('Settlement report %s includes charge %s, so the charge did not fail. Look the payment up again, then escalate it.', s.report, $2)
   FROM settlement_lines s

@@ -7,7 +7,8 @@ SELECT coalesce(
   (SELECT 'payment ' || o.id FROM payments o
   WHERE o.id_raw = {($2 ->> 'reference') as payments.id} AND o.id IS DISTINCT FROM ($1).payment_id AND ($1).payment_id IS NOT NULL LIMIT 1),
   (SELECT 'order ' || o.order_id FROM payments o
-  WHERE o.order_id_raw = {($2 ->> 'order') as payments.order_id} AND o.order_id <> ($1).order_id LIMIT 1),
+  WHERE o.order_id_raw = {($2 ->> 'order') as payments.order_id} AND o.order_id <> ($1).order_id
+    AND o.order_id_raw IS DISTINCT FROM {($1).order_id as payments.order_id} LIMIT 1),
   (SELECT 'the key of ' || o.scope || ' ' || o.key
   FROM (
   {keyed_operations}

@@ -6,7 +6,7 @@ near_orders AS MATERIALIZED (
 ),
 -- end
 unserved AS MATERIALIZED (
-  SELECT p.*, o.id_raw AS order_key, coalesce(o.status, '') AS order_status
+  SELECT p.*, o.id_raw AS order_key, coalesce(o.status, '') AS order_status, o.is_cancelled IS TRUE AS is_cancelled
   FROM paid_rows p
   LEFT JOIN near_orders o ON o.id_raw = {p.order_id as orders.id}
   WHERE o.is_paid IS NOT TRUE AND p.order_id IS NOT NULL AND (p.amount > 0) IS NOT FALSE
@@ -20,21 +20,18 @@ near_refunds AS MATERIALIZED (
 -- paid orders are cancelled, and in a new shop only one is shipped.
 status_names AS MATERIALIZED (
   SELECT s.order_status, s.order_key, s.created_at,
-    CASE
-      WHEN s.letters ~ '^(partial|part(ial|ially|ly)?(paid|refunded)|deposit(paid|received)?)$' THEN 'partly_paid'
-      WHEN s.letters ~ '^((fully)?refunded|returned|disputed|charged?back)$' THEN 'refunded'
-      WHEN s.letters ~ '^(partially|partly)?(packed|shipped|dispatched|intransit|delivered|fulfilled|completed?)$' THEN 'later_status'
-      WHEN s.letters ~ '^(order|payment)?(cancell?ed|void(ed)?|expired|failed|declined|rejected|abandoned)$' THEN 'cancelled'
-      WHEN s.letters ~ '^(cart|basket|checkout|draft)$' THEN 'not_placed'
-      WHEN s.letters ~ '^(unpaid|notpaid|(pending|awaiting|waitingfor|arranging)payment|paymentpending)$' OR s.order_status = '' THEN 'unpaid'
-      WHEN s.letters ~ '^(new|created|open|pending)$' THEN 'first_status'
-    END AS meaning
+    CASE WHEN named.meaning IN ('expired', 'payment_failed') THEN 'cancelled' ELSE named.meaning END AS meaning
   FROM (
     SELECT DISTINCT ON (u.order_status) u.order_status, u.order_key, u.created_at,
       translate(lower(u.order_status), '_- ', '') AS letters
     FROM unserved u
     ORDER BY u.order_status, u.created_at DESC
   ) s
+  CROSS JOIN LATERAL (
+    SELECT
+    {status_name}
+    AS meaning
+  ) named
 ),
 -- Any other status is judged by the orders around the newest one that has it. They are found through
 -- the indexes on ids and times, because the status may have none.
@@ -106,5 +103,6 @@ order_states AS MATERIALIZED (
       ELSE m.meaning
     END AS order_state
   FROM unserved u
-  JOIN status_meanings m ON m.order_status = u.order_status
+  JOIN status_meanings named ON named.order_status = u.order_status
+  CROSS JOIN LATERAL (SELECT CASE WHEN u.is_cancelled THEN 'cancelled' ELSE named.meaning END AS meaning) m
 )

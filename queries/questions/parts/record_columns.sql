@@ -1,13 +1,14 @@
 -- One operation as the lists show it, from a record `k`, a payment `pay` and its_history.sql.
--- status: an operation is `processing` while its record is open, or while its only payment is unfinished. It is `lost` when a payment
--- names a record that should still exist and does not. A failed record is `done` only where its payment or a stored response confirms it.
+-- status: an operation is `processing` while its record is open, or while a payment is unfinished that is its only one or has a provider
+-- key of its own. It is `lost` when a payment names a record that should still exist and does not. A failed record is `done` only where
+-- its payment or a stored response confirms it.
 -- version: what an action is checked against. It covers the record and all of its payments, each with its row version (xmin).
   op.scope,
   op.key,
   coalesce(k.order_id, pay.order_id) AS order_id,
   coalesce(pay.id, k.payment_id) AS payment_id,
   CASE
-    WHEN k.is_open OR (k.is_done AND pay.is_unfinished AND same.payments = 1) THEN 'processing'
+    WHEN k.is_open OR (k.is_done AND pay.is_unfinished AND same.payments IN (1, same.provider_keys)) THEN 'processing'
     WHEN k.is_done OR (k.is_failed AND coalesce(pay.status = 'failed', k.response_code IS NOT NULL)) THEN 'done'
     WHEN k.key IS NOT NULL THEN coalesce(k.status, 'NULL')
     WHEN pay.needs_record THEN 'lost'

@@ -1,4 +1,5 @@
--- Whether the service's rows agree with the decision `d` (`agreement.holds`), whoever wrote them.
+-- Whether the service's rows agree with the decision `d` (`agreement.holds`), whoever wrote them, and why they never will
+-- (`agreement.obstacle`, NULL if they still may).
 -- Checked only where `d.is_asked`.
 LEFT JOIN LATERAL (
   SELECT k.* FROM near_idempotency_keys k WHERE d.is_asked AND {idempotency_keys k of d.scope, d.key} LIMIT 1
@@ -10,7 +11,13 @@ LEFT JOIN LATERAL (
   LIMIT 1
 ) pay ON true
 CROSS JOIN LATERAL (
-  SELECT (
+  SELECT
+    CASE
+      WHEN NOT d.is_asked OR d.action = 'hand_back' THEN NULL
+      WHEN pay.id IS NULL AND (d.payment_id IS NOT NULL OR k.key IS NULL) THEN 'its row is gone'
+      WHEN d.action = 'adopt' AND pay.status = 'refunded' THEN 'the payment was refunded'
+    END AS obstacle,
+  (
     CASE WHEN k.key IS NULL THEN pay.id IS NOT NULL ELSE k.is_open IS NOT TRUE AND (k.is_done OR k.is_failed) END
     AND CASE
       WHEN d.action = 'hand_back' THEN pay.is_unfinished IS NOT TRUE
@@ -23,7 +30,12 @@ CROSS JOIN LATERAL (
     AND (d.action <> 'adopt' OR coalesce(pay.provider_ref, k.provider_ref, d.provider_ref) = d.provider_ref)
 -- if orders.paid
     AND (d.action <> 'adopt' OR NOT EXISTS (
-      SELECT 1 FROM near_orders o WHERE o.id_raw = {coalesce(pay.order_id, d.order_id) as orders.id} AND o.is_paid IS NOT TRUE))
+      SELECT 1
+      FROM near_orders o
+      CROSS JOIN LATERAL (SELECT o.status AS order_status, translate(lower(o.status), '_- ', '') AS letters) s
+      WHERE o.id_raw = {coalesce(pay.order_id, d.order_id) as orders.id} AND o.is_paid IS NOT TRUE AND ({has orders.paid_by_status} AND
+      {status_name}
+      = 'later_status') IS NOT TRUE))
 -- end
   ) IS TRUE AS holds
 ) agreement

@@ -4,9 +4,10 @@ use std::collections::BTreeMap;
 
 use super::{CheckState, Finding};
 use config::settings::{Settings, SettingsError};
-use guard::server::{DisabledReason, ServerFacts};
+use guard::server::{DisabledReason, ServerFacts, revoke_from_public};
 use mapping::Index;
 use mapping::own_rules::Replacement;
+use mapping::readiness::{Problem, Severity};
 use monitor::store_error::StoreError;
 use payments::answer::Answer;
 use payments::environment::EnvironmentKind;
@@ -170,6 +171,9 @@ fn rights(facts: &ServerFacts) -> Finding {
 /// connecting as another, and PostgreSQL 14 gives every role CREATE on schema `public`.
 fn fix_of_rights(excess: &[String], operator_role: &str) -> String {
     let revoke = |right: &String| {
+        if let Some(statement) = revoke_from_public(right) {
+            return Some(format!("have an administrator run: {statement}"));
+        }
         let schema = right
             .strip_prefix("CREATE on schema ")?
             .strip_suffix(" (through PUBLIC)")?;
@@ -208,6 +212,25 @@ pub fn installed(differences: Result<Vec<String>, StoreError>) -> Finding {
             format!("schema unstuck: could not be checked ({why})"),
             "allow the role to read pg_catalog",
         ),
+    }
+}
+
+/// Reports the time zone, the expiry and the gaps of `[finish]`.
+pub fn mapping(problems: Result<Vec<Problem>, StoreError>) -> Vec<Finding> {
+    let finding = |problem: Problem| Finding {
+        standing: match problem.severity {
+            Severity::Warning => CheckState::Warning,
+            Severity::Wrong | Severity::BlocksResumes => CheckState::Wrong,
+        },
+        what: problem.what,
+        fix: Some(problem.fix),
+    };
+    match problems {
+        Ok(problems) => problems.into_iter().map(finding).collect(),
+        Err(why) => vec![Finding::not_known(
+            format!("mapping: could not be checked against the rows ({why})"),
+            "fix the error above, then run unstuck doctor again",
+        )],
     }
 }
 

@@ -46,6 +46,7 @@ fn feature_of_query(query: &str) -> Option<&'static str> {
         "get_acknowledged" => "acknowledged findings",
         "get_changes" => "the list of recent changes",
         "get_log" | "get_chain" | "get_outcome" | "get_applied" | "get_actions" => "the audit log",
+        "get_contradictions" => "the memory of contradicted canaries",
         "get_environment" => "the installed environment name",
         "get_rights" => "the check of the role's privileges",
         "get_handed_over" => "escalations",

@@ -189,7 +189,7 @@ pub fn print_plan(proposals: &[Proposal], saved: &Saved, settings: &Settings, ou
                     ));
                 }
             }
-            let until = time::clock(*expires_at);
+            let until = time::dated(*expires_at, engine::clock::now().0);
             out.line(&format!(
                 "No payment was changed. To apply the plan, run this before {until}:"
             ));

@@ -21,7 +21,7 @@ pub async fn until(
 ) {
     let elapsed = clock::stopwatch();
     let mut open: Vec<RecordId> = ids.iter().copied().cloned().collect();
-    while elapsed() < Duration::from_secs(limit.0) {
+    while elapsed() < Duration::from_secs(limit.0) && !session.is_interrupted() {
         let mut read = session.read_many(&open).await.into_iter();
         open.retain(|_| {
             !read

@@ -100,7 +100,7 @@ pub fn page(record_facts: &RecordFacts, decision: &Decision, triage: Option<&Tri
                 "wait. Decision {} is waiting for your service to {}, until {}.",
                 waiting.number,
                 waiting.task(),
-                time::clock(waiting.not_after)
+                time::dated(waiting.not_after, now)
             )
         },
     );
@@ -130,9 +130,12 @@ fn lease(lease: &Lease, now: Instant) -> String {
     match lease.until {
         None => NOTHING.to_owned(),
         Some(until) if lease.is_live(now) => {
-            format!("LIVE until {}, held by {holder}", time::clock(until))
+            format!("LIVE until {}, held by {holder}", time::dated(until, now))
         }
-        Some(until) => format!("expired at {} (was held by {holder})", time::clock(until)),
+        Some(until) => format!(
+            "expired at {} (was held by {holder})",
+            time::dated(until, now)
+        ),
     }
 }
 
@@ -149,7 +152,7 @@ fn evidence(record_facts: &RecordFacts, page: &mut Page) {
             .id
             .map_or_else(|| "not stored".to_owned(), |id| id.to_string());
         let (at, age) = (
-            time::clock(one.started_at),
+            time::dated(one.started_at, now),
             time::format_duration(time::age(one.started_at, now)),
         );
         let mut message = format!(

@@ -23,6 +23,7 @@ const WAY: &[&str] = &[
     "crates/store/src/act.rs",
     "crates/store/src/act/",
     "crates/store/src/attribution.rs",
+    "crates/store/src/contradictions.rs",
     "crates/store/src/record_facts.rs",
     "crates/store/src/search.rs",
     "crates/store/src/case.rs",
@@ -47,6 +48,11 @@ const NO_STEPS: &[(&str, &str, &str)] = &[
         "crates/engine/src/session.rs",
         "observe",
         "a poll that lists the payments before there is a plan",
+    ),
+    (
+        "crates/engine/src/session.rs",
+        "wait_for",
+        "waits for Ctrl-C while the team's own process runs",
     ),
     (
         "crates/store/src/batch.rs",

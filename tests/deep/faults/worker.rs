@@ -108,6 +108,7 @@ pub async fn open(seat: &Seat) -> Console {
             links: adapter.links(),
             misleading_fields: [].into(),
             objects: [].into(),
+            locations: [].into(),
         });
     }
     let mut console = Console::open(&seat.operator, options, adapter).await;

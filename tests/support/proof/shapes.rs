@@ -38,10 +38,17 @@ const OWN_READS: &[&str] = &[
     "SELECT pg_catalog.set_config('search_path', 'pg_catalog', true)",
     "SELECT pg_catalog.set_config('statement_timeout', $1, true)",
     "SELECT t.spent, pg_catalog.set_config('statement_timeout', greatest(1, least($1, $2 - t.spent / 1000))::text, true) FROM (SELECT (extract(epoch FROM pg_catalog.clock_timestamp() - pg_catalog.statement_timestamp()) * 1000000)::bigint AS spent) t",
-    "SELECT pg_catalog.current_setting('server_version') AS version, pg_catalog.current_database()::text AS database, session_user::text AS role, pg_catalog.pg_is_in_recovery() AS standby, EXISTS (SELECT 1 FROM pg_catalog.pg_extension e WHERE e.extname = 'citus') AS citus",
-    "SELECT pg_catalog.now() AS now, pg_catalog.pg_is_in_recovery() AS standby, pg_catalog.pg_last_xact_replay_timestamp() AS replayed_at, coalesce(pg_catalog.pg_last_wal_replay_lsn() >= pg_catalog.pg_last_wal_receive_lsn(), false) AND EXISTS (SELECT 1 FROM pg_catalog.pg_stat_wal_receiver) AS up_to_date, (SELECT pg_catalog.string_agg(n.name, ', ' ORDER BY n.name) FROM pg_catalog.unnest($1) AS n (name) JOIN pg_catalog.pg_class c ON c.oid = pg_catalog.to_regclass(n.name) WHERE c.relkind IN ('r', 'p') AND pg_catalog.row_security_active(c.oid)) AS hidden",
+    "SELECT pg_catalog.current_setting('server_version') AS version, pg_catalog.current_database()::text AS database, session_user::text AS role, pg_catalog.pg_is_in_recovery() AS standby, pg_catalog.current_setting('default_transaction_isolation') = 'read committed' AND pg_catalog.current_setting('default_transaction_read_only') = 'off' AS has_usual_transactions, EXISTS (SELECT 1 FROM pg_catalog.pg_extension e WHERE e.extname = 'citus') AS citus",
     "SELECT c.relname::text AS name FROM pg_catalog.pg_class c WHERE c.relkind IN ('i', 'I') AND c.relname = ANY ($1)",
 ];
+
+/// The question of every poll about the server's state and about row security.
+static SERVER_STATE: LazyLock<String> = LazyLock::new(|| {
+    format!(
+        "SELECT pg_catalog.now() AS now, pg_catalog.pg_is_in_recovery() AS standby, pg_catalog.pg_last_xact_replay_timestamp() AS replayed_at, coalesce(pg_catalog.pg_last_wal_replay_lsn() >= pg_catalog.pg_last_wal_receive_lsn(), false) AND EXISTS (SELECT 1 FROM pg_catalog.pg_stat_wal_receiver) AS up_to_date, ({}) AS hidden",
+        mapping::readiness::hidden_tables("$1", "'{}'")
+    )
+});
 
 /// Looks at the catalogue: files of ours that no team can lay another over.
 const OWN_FILES: &[&str] = &[
@@ -100,6 +107,7 @@ static CALLED: LazyLock<Regex> = LazyLock::new(|| {
 /// What may stand before a parenthesis: functions that only compute or look at rights, and words of SQL.
 const MAY_BE_CALLED: &[&str] = &[
     "abs",
+    "aclexplode",
     "all",
     "and",
     "any",
@@ -111,6 +119,7 @@ const MAY_BE_CALLED: &[&str] = &[
     "bool_or",
     "btrim",
     "by",
+    "chr",
     "coalesce",
     "concat",
     "concat_ws",
@@ -119,14 +128,18 @@ const MAY_BE_CALLED: &[&str] = &[
     "current_database",
     "current_setting",
     "date_trunc",
+    "decode",
     "else",
     "encode",
     "exists",
     "extract",
     "filter",
     "floor",
+    "format",
     "from",
+    "gen_random_uuid",
     "greatest",
+    "group",
     "has_any_column_privilege",
     "has_database_privilege",
     "has_function_privilege",
@@ -137,13 +150,18 @@ const MAY_BE_CALLED: &[&str] = &[
     "having",
     "in",
     "interval",
+    "isfinite",
     "join",
+    "json_build_object",
     "jsonb_agg",
     "jsonb_array_elements",
     "jsonb_array_elements_text",
     "jsonb_build_array",
     "jsonb_build_object",
+    "jsonb_populate_record",
+    "jsonb_strip_nulls",
     "jsonb_to_recordset",
+    "jsonb_typeof",
     "lag",
     "lateral",
     "least",
@@ -154,6 +172,7 @@ const MAY_BE_CALLED: &[&str] = &[
     "ltrim",
     "materialized",
     "max",
+    "md5",
     "min",
     "not",
     "now",
@@ -162,8 +181,10 @@ const MAY_BE_CALLED: &[&str] = &[
     "or",
     "over",
     "percentile_cont",
+    "percentile_disc",
     "pg_backend_pid",
     "pg_function_is_visible",
+    "pg_get_function_identity_arguments",
     "pg_has_role",
     "quote_ident",
     "replace",
@@ -175,6 +196,7 @@ const MAY_BE_CALLED: &[&str] = &[
     "starts_with",
     "string_agg",
     "strpos",
+    "substr",
     "substring",
     "sum",
     "then",
@@ -191,7 +213,6 @@ const MAY_BE_CALLED: &[&str] = &[
     "values",
     "when",
     "where",
-    "group",
 ];
 
 /// Texts, quoted names and comments: what stands in them is not SQL.
@@ -254,7 +275,9 @@ pub fn shape(statement: &str) -> Result<Shape, String> {
         "BEGIN ISOLATION LEVEL REPEATABLE READ READ ONLY" => {
             return Ok(Shape::Control(Control::BeginReadOnly));
         }
-        "BEGIN" => return Ok(Shape::Control(Control::Begin)),
+        "BEGIN ISOLATION LEVEL READ COMMITTED READ WRITE" => {
+            return Ok(Shape::Control(Control::Begin));
+        }
         "COMMIT" | "ROLLBACK" => return Ok(Shape::Control(Control::End)),
         _ => {}
     }
@@ -265,6 +288,7 @@ pub fn shape(statement: &str) -> Result<Shape, String> {
         .iter()
         .any(|file| words_of(file).eq(words_of(statement)));
     if ours
+        || words_of(&SERVER_STATE).eq(words_of(statement))
         || OWN_READS.contains(&line.as_str())
         || ORIGINS.is_match(&line)
         || TYPES.is_match(&line)

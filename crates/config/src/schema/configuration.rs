@@ -254,6 +254,13 @@ fn provider() -> Vec<Key> {
         )
         .default_is("tried, and ignored if the provider has no such filter"),
         key(
+            "confirms",
+            Shape::choice(&["customer", "server"]),
+            "For Stripe: `server` declares that nobody confirms a declined payment intent \
+             again, so that its payment can be marked as failed.",
+        )
+        .default_is("`customer`"),
+        key(
             "links",
             Table(links()),
             "The fields of a charge that hold your ids, written like `metadata.order_id`.",

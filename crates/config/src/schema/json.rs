@@ -110,7 +110,7 @@ fn value(shape: &Shape, definitions: &mut Definitions) -> Value {
             definitions,
         ),
         Shape::Role(Kind::Filter) => shared("condition", condition(), definitions),
-        Shape::Role(Kind::Link) => parts(&["scope", "key", "id", "payment_id", "provider_ref"]),
+        Shape::Role(Kind::Link) => link(),
         Shape::Role(Kind::Points) => parts(&["not_sent", "maybe_sent", "charged"]),
         Shape::Row => row(),
         Shape::Rows => any_of(&[row(), list_of(&row())]),
@@ -185,6 +185,18 @@ fn form(name: &str, description: &str) -> Value {
         "required": [name],
         "additionalProperties": false,
     })
+}
+
+/// The link to a record, whose parts are columns or expressions.
+fn link() -> Value {
+    let sql = json!({ "type": "object", "properties": { "sql": { "type": "string" } }, "minProperties": 1, "additionalProperties": false });
+    let names = ["scope", "key", "id", "payment_id", "provider_ref"];
+    let part = any_of(&[text_or_texts(), sql]);
+    let properties: Map<String, Value> = names
+        .iter()
+        .map(|name| ((*name).to_owned(), part.clone()))
+        .collect();
+    json!({ "type": "object", "properties": properties, "additionalProperties": false })
 }
 
 /// An inline table with some of these keys, each a string or a list of strings.

@@ -174,6 +174,11 @@ const IDEMPOTENCY_KEYS: Descriptions = &[
         "The amount that was to be paid. Map it if the payment row is inserted last.",
     ),
     (
+        "expires_at",
+        "The end of the time in which a finished record is replayed. It may be the column of \
+         `lease_until`. A resume must leave it in the future.",
+    ),
+    (
         "kept_for",
         "The time after which your service removes records. An older payment without a \
          record is then normal, and can be resumed alone.",
@@ -238,6 +243,15 @@ const ORDERS: Descriptions = &[
     (
         "cart_id",
         "The cart or checkout that the order came from, for support searches.",
+    ),
+    (
+        "cancelled",
+        "The order is cancelled, so a resume never marks it as paid. Common names such as \
+         `cancelled` and `void` count without it.",
+    ),
+    (
+        "attempt",
+        "A version counter, which a resume raises when it writes the order.",
     ),
     (
         "paid",

@@ -2,22 +2,25 @@
 //!
 //! Each payment is read, looked up at the provider, planned again, changed under its own lock and
 //! read back. A payment that has changed is skipped. A result that contradicts the plan ends the run
-//! after its batch. The audit log says what an earlier run has done, so nothing is done twice.
+//! after its batch. The audit log says what an earlier run has done, so nothing is done twice, and
+//! a contradiction is not forgotten.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
 use guard::log::Outcome;
 use guard::plan::{Armed, promised_command};
+use guard::plan_line::PlanLine;
 use guard::record_facts::RecordFacts;
 use guard::saved_plan::{
     Completion, Confirmed, Next, SavedStep, Start, Status, StepReport, StepResult,
 };
 use monitor::store_error::StoreError;
 use payments::ids::{LogId, PlanHash, RecordId};
+use store::contradictions::Contradiction;
 
 use super::BATCH;
-use super::canary::{RuleCheck, SatisfiedRules};
+use super::canary::{RuleCheck, SatisfiedRules, earlier_objection};
 use crate::clock;
 use crate::executor::{EvidenceStorage, FinalCheck};
 use crate::session::{Session, Stopped, is_unanswered};
@@ -32,6 +35,7 @@ pub const SMALL_PLAN: usize = 10;
 pub const WAIT_AFTER_COMMAND: usize = 10;
 
 const STOPPED: &str = "An earlier step did not end as planned, so the run stopped.";
+const INTERRUPTED: &str = "The run was interrupted.";
 const PROVIDER_IS_DOWN: &str =
     "The provider did not answer about any payment of a batch, so the run stopped.";
 
@@ -46,6 +50,10 @@ pub struct Applying<'a> {
     verified: BTreeSet<&'a str>,
     /// The reason why the run has stopped.
     halted: Option<&'static str>,
+    /// The contradictions that earlier runs have logged.
+    earlier: Vec<Contradiction>,
+    /// The reason why those keep this plan from making any change.
+    objection: Option<String>,
 }
 
 /// A step of the current batch, and its result once it has one.
@@ -57,7 +65,11 @@ struct Slot<'a> {
 impl<'a> Applying<'a> {
     pub async fn start(session: &'a Session, plan: &'a Confirmed) -> Result<Self, StoreError> {
         let applied = session.store.applied(plan.steps()).await?;
+        let earlier = session.store.contradictions().await?;
+        let objection = Box::pin(earlier_objection(session, plan.steps(), &earlier)).await;
         Ok(Self {
+            earlier,
+            objection,
             session,
             plan,
             rest: plan.steps(),
@@ -72,9 +84,17 @@ impl<'a> Applying<'a> {
         self.halted.get_or_insert(why);
     }
 
+    /// Returns why running this plan again cannot make progress, and what will.
+    pub fn objection(&self) -> Option<&str> {
+        self.objection.as_deref()
+    }
+
     /// Carries out the next steps and returns their results, or `None` if none were left.
     pub async fn next_batch(&mut self) -> Option<Vec<StepReport>> {
         let first = self.rest.first()?;
+        if self.session.is_interrupted() {
+            self.halt(INTERRUPTED);
+        }
         let size = match self.halted {
             Some(_) => self.rest.len(),
             // A command can take long, and the look-ups of a batch would grow old meanwhile.
@@ -91,14 +111,17 @@ impl<'a> Applying<'a> {
         if self.halted.is_none() {
             Box::pin(self.run(&mut slots)).await;
         }
-        if slots
+        // What became of an earlier run's step does not stop this one, which has a canary of its own.
+        let new = slots
             .iter()
+            .filter(|slot| !self.applied.contains(&slot.step.hash));
+        if new
             .flat_map(|slot| &slot.result)
             .any(|result| result.status.stops_the_run())
         {
             self.halt(STOPPED);
         }
-        let why = self.halted.unwrap_or(STOPPED);
+        let why = self.objection.as_deref().or(self.halted).unwrap_or(STOPPED);
         let report = |Slot { step, result }: Slot<'_>| StepReport {
             id: step.id.clone(),
             step: step.step.clone(),
@@ -182,7 +205,10 @@ impl<'a> Applying<'a> {
         let mut records = Vec::new();
         for (slot, read) in slots.iter_mut().zip(self.session.read_many(&ids).await) {
             if self.applied.contains(&slot.step.hash) {
-                slot.result = Some(completion(slot.step, read).repeated());
+                slot.result = Some(self.earlier_result(slot.step, read));
+                continue;
+            }
+            if self.objection.is_some() {
                 continue;
             }
             let checked = read.and_then(|facts| {
@@ -204,6 +230,36 @@ impl<'a> Applying<'a> {
             }
         }
         (due, records)
+    }
+
+    /// Returns the result of a step that an earlier run carried out.
+    fn earlier_result(&self, step: &SavedStep, now: Result<RecordFacts, Stopped>) -> StepResult {
+        let logged = self.earlier.iter().find(|one| one.plan_hash == step.hash);
+        let result = match (logged, completion_of(step, now)) {
+            (Some(logged), _) => StepResult::new(Status::Contradicted, &logged.detail),
+            (None, Completion::Contradicted(rows)) => StepResult::new(
+                Status::Skipped,
+                format!("The rows have changed since then: {rows}."),
+            ),
+            (None, completion) => completion.into(),
+        };
+        result.repeated()
+    }
+
+    /// Logs a result that contradicts its step, so that later runs know of it.
+    async fn remember(&self, step: &SavedStep, result: &mut StepResult, rule: Option<&str>) {
+        if result.status == Status::Contradicted
+            && let Err(why) = self
+                .session
+                .store
+                .log_contradiction(step, &result.detail, rule)
+                .await
+        {
+            result.detail = format!(
+                "{} This could not be written to the audit log ({why}), so do not run the plan again.",
+                result.detail
+            );
+        }
     }
 
     async fn change(&mut self, changes: Vec<(&mut Slot<'a>, Armed)>) {
@@ -252,7 +308,10 @@ impl<'a> Applying<'a> {
         if let Some(satisfied) = satisfied.filter(|_| result.status == Status::Done) {
             match satisfied.check_again(self.session, &step.id).await {
                 RuleCheck::Passed => {}
-                RuleCheck::Violated(why) => *result = StepResult::new(Status::Contradicted, why),
+                RuleCheck::Violated { rule, why } => {
+                    *result = StepResult::new(Status::Contradicted, why);
+                    self.remember(step, result, Some(&rule)).await;
+                }
                 // The next payment of this kind becomes the canary.
                 RuleCheck::Interrupted => return,
             }
@@ -267,11 +326,12 @@ impl<'a> Applying<'a> {
     /// Gives the service a few seconds to finish a payment after its command has run.
     async fn wait_for_service(&self, step: &SavedStep, result: &mut StepResult) {
         for _ in 0..WAIT_AFTER_COMMAND {
-            if result.status != Status::WaitingForService {
+            if result.status != Status::WaitingForService || self.session.is_interrupted() {
                 break;
             }
             clock::pause(Duration::from_secs(1)).await;
             *result = completion(step, self.session.read(&step.id).await);
+            self.remember(step, result, None).await;
         }
     }
 
@@ -303,7 +363,8 @@ impl<'a> Applying<'a> {
         }
         let ids: Vec<RecordId> = done.iter().map(|slot| slot.step.id.clone()).collect();
         for (slot, after) in done.into_iter().zip(self.session.read_many(&ids).await) {
-            slot.result = Some(judge(slot.step, after));
+            let result = slot.result.insert(judge(slot.step, after));
+            self.remember(slot.step, result, None).await;
         }
     }
 
@@ -338,11 +399,19 @@ impl<'a> Applying<'a> {
 }
 
 fn completion(step: &SavedStep, after: Result<RecordFacts, Stopped>) -> StepResult {
-    let completion = match after {
+    completion_of(step, after).into()
+}
+
+fn completion_of(step: &SavedStep, after: Result<RecordFacts, Stopped>) -> Completion {
+    match after {
         Ok(after) => Completion::of(&step.promises, &after),
+        Err(Stopped::NoRecord(_)) if step.promises.contains(&PlanLine::ApplicationMayRefund) => Completion::Contradicted(
+            "the payment's row is gone, so the decision has ended. Your application has either recorded \
+             the charge in a new row or refunded it. Look the order up with unstuck triage"
+                .to_owned(),
+        ),
         Err(why) => Completion::NotKnown(why.to_string()),
-    };
-    completion.into()
+    }
 }
 
 fn stored_request(step: &SavedStep, after: Result<RecordFacts, Stopped>) -> StepResult {

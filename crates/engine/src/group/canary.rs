@@ -5,9 +5,11 @@
 
 use std::collections::BTreeSet;
 
+use guard::saved_plan::SavedStep;
 use monitor::store_error::StoreError;
 use payments::ids::RecordId;
 use payments::rule::{Breach, Rule};
+use store::contradictions::Contradiction;
 
 use crate::session::{Session, Stopped};
 
@@ -18,8 +20,11 @@ pub(super) struct SatisfiedRules(Option<BTreeSet<String>>);
 /// The result of comparing the rules before and after a canary.
 pub(super) enum RuleCheck {
     Passed,
-    /// A description of the first rule that is no longer satisfied.
-    Violated(String),
+    /// The first rule that is no longer satisfied, and a description of its violation.
+    Violated {
+        rule: String,
+        why: String,
+    },
     /// The connection was lost during one of the two checks, so this canary proves nothing.
     Interrupted,
 }
@@ -42,16 +47,54 @@ impl SatisfiedRules {
         };
         let violation = results.into_iter().find_map(|(rule, violations)| {
             let violation = violations.first().filter(|_| satisfied.contains(&rule.id))?;
-            Some(format!(
+            let why = format!(
                 "The change was made, but it violates rule {} ({}): {}. Correct this payment. Before you go on, \
                  complete [finish] and run unstuck install again, or turn the rule off in [rules].",
                 rule.id,
                 rule.sentence.trim_end_matches('.'),
                 violation.detail.trim_end_matches('.')
-            ))
+            );
+            Some(RuleCheck::Violated { rule: rule.id, why })
         });
-        violation.map_or(RuleCheck::Passed, RuleCheck::Violated)
+        violation.unwrap_or(RuleCheck::Passed)
     }
+}
+
+/// Returns why a plan must not run at all, given the contradictions of earlier runs.
+///
+/// A plan whose own step was contradicted never continues. Any other plan waits while the same
+/// `[finish]` would make the same kind of change, and the earlier payment still violates its rule.
+pub(super) async fn earlier_objection(
+    session: &Session,
+    steps: &[SavedStep],
+    earlier: &[Contradiction],
+) -> Option<String> {
+    for one in earlier {
+        let id = RecordId {
+            scope: one.scope.clone(),
+            key: one.key.clone(),
+        };
+        if steps.iter().any(|step| step.hash == one.plan_hash) {
+            return Some(format!(
+                "The result for {id} contradicted this plan, so the plan cannot be continued. Correct the cause, and make a new plan."
+            ));
+        }
+        let is_alike = |step: &SavedStep| step.step == one.step && step.mapping == one.mapping;
+        let Some(rule) = one.rule.as_ref().filter(|_| steps.iter().any(is_alike)) else {
+            continue;
+        };
+        let results = check(session, &id).await.unwrap_or_default();
+        if results
+            .iter()
+            .any(|(checked, violations)| checked.id == *rule && !violations.is_empty())
+        {
+            return Some(format!(
+                "The same [finish] made {id} violate rule {rule}, which it still does. Complete [finish] and run unstuck install \
+                 --apply, or correct that payment, or turn the rule off in [rules]. Then make a new plan."
+            ));
+        }
+    }
+    None
 }
 
 /// Returns `None` if the database could not be reached. Rules that fail or time out have no result,

@@ -2,7 +2,7 @@
 //! database.
 
 use super::request::{ApprovalRequest, ApprovalState, ResumeRequest};
-use crate::plan::{Command, OperatorInput, Phrase, Refused, change_for};
+use crate::plan::{Command, OperatorInput, Phrase, Refused, change_for, check_binding};
 use crate::record_facts::RecordFacts;
 use crate::saved_plan::Summary;
 use payments::environment::Environment;
@@ -89,6 +89,15 @@ fn ready(
             "The record changed since the plan was made.",
             "The requester has to make a new plan.",
         ));
+    }
+    if let Some(plan) = &request.plan {
+        let way_out = "The requester has to make a new plan.";
+        check_binding(
+            plan.mapping.as_deref(),
+            &plan.promises,
+            &facts.detail.terms,
+            way_out,
+        )?;
     }
     let Some(plan) = request
         .plan
@@ -249,7 +258,7 @@ fn answerable(request: &ApprovalRequest, context: &Context, now: Instant) -> Res
         return Err(Refused::new(
             format!(
                 "The request expired at {}.",
-                time::clock(request.expires_at)
+                time::dated(request.expires_at, now)
             ),
             "The requester can ask for approval again.",
         ));

@@ -4,7 +4,7 @@ use super::super::approval::request::{ApprovalRequest, ApprovalState};
 use super::super::plan_line::ReadBack;
 use super::super::record_facts::RecordFacts;
 use payments::ids::{ApprovalId, PlanHash};
-use payments::time::clock;
+use payments::time::dated;
 
 /// Verifies that a request for the plan was stored after `newest`.
 pub(crate) fn kept(hash: &PlanHash, newest: Option<ApprovalId>, after: &RecordFacts) -> ReadBack {
@@ -48,7 +48,7 @@ pub(crate) fn act_until(number: ApprovalId, after: &RecordFacts) -> ReadBack {
         .find(|request| request.number == number)
         .and_then(|request| request.act_until)
     {
-        Some(until) => ReadBack::Yes(format!("until {}", clock(until))),
+        Some(until) => ReadBack::Yes(format!("until {}", dated(until, after.at))),
         None => ReadBack::No("not approved".to_owned()),
     }
 }

@@ -6,7 +6,8 @@
 use super::request::{ApprovalRequest, StoredPlan};
 use crate::action::Change;
 use crate::plan::{
-    COMMAND_PART, command_part, describe_limits, finished, finished_uncharged, hash_of, order_part,
+    COMMAND_PART, binding_parts, command_part, describe_limits, finished, finished_uncharged,
+    hash_of, order_part, written_order,
 };
 use crate::plan_line::PlanLine;
 use payments::ids::ProviderRef;
@@ -43,8 +44,17 @@ impl StoredPlan {
             && order_part(record).is_none_or(|order| self.hashed.contains(&order) && record.order == request.order)
  // Where the rows have no amount, the request has that of the charge.
  && (record.money == request.money || (record.money.is_none() && self.change.charge().is_some()))
+            && self.binding_is_hashed()
             && self.command_is_hashed()
             && self.text_matches_change(terms)
+    }
+
+    /// Whether the hash and the database's checks cover the mapping and the order that the approver reads.
+    fn binding_is_hashed(&self) -> bool {
+        let mapping = self.mapping.iter().map(|mark| format!("mapping {mark}"));
+        let mut parts = mapping.chain(binding_parts(None, &self.promises));
+        parts.all(|part| self.hashed.contains(&part))
+            && self.expect.order_version.as_ref() == written_order(&self.promises)
     }
 
     /// Whether the command that the approver reads is the one that the hash covers, and there is no other.

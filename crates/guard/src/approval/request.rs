@@ -75,7 +75,9 @@ pub fn approval_needed(
                 ));
             };
             match policy.approval_limits.get(&money.currency) {
-                Some(limit) if money.minor < limit.minor => Need::No,
+                Some(limit) if money.minor < limit.minor => {
+                    by_database_limit(money, facts, environment)
+                }
                 Some(limit) => Need::Yes(format!(
                     "The environment {environment} is production, and {money} is \
                      {limit} or more."
@@ -87,6 +89,33 @@ pub fn approval_needed(
                 )),
             }
         }
+    }
+}
+
+/// Applies the limit that the database enforces, which may be stricter than the configuration's.
+fn by_database_limit(money: &Money, facts: &RecordFacts, environment: &Environment) -> Need {
+    let production = format!("The environment {environment} is production");
+    match facts
+        .detail
+        .terms
+        .rows
+        .approval_limit
+        .map(|limit| limit.minor)
+    {
+        Some(None) => Need::Yes(format!(
+            "{production}, and its database has no approval limit for {}.",
+            money.currency
+        )),
+        Some(Some(minor)) if money.minor >= minor => {
+            let limit = Money {
+                minor,
+                currency: money.currency.clone(),
+            };
+            Need::Yes(format!(
+                "{production}, and its database requires approval from {limit}."
+            ))
+        }
+        Some(Some(_)) | None => Need::No,
     }
 }
 
@@ -133,6 +162,9 @@ pub struct StoredPlan {
     pub need: Need,
     /// The time of the plan, by the requester's clock.
     pub made_at: Instant,
+    /// The hash of the installed functions that the plan was made for.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub mapping: Option<String>,
     /// The totals and exceptions of the whole plan, if this is one step of several. No hash covers
     /// them, so they are only the requester's statement.
     #[serde(default, skip_serializing_if = "Option::is_none")]

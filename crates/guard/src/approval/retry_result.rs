@@ -74,7 +74,7 @@ fn charges(resume: &ResumeRequest, after: &RecordFacts) -> ReadBack {
             "{stored}; look the payment up to count its charges"
         ));
     };
-    let at = time::clock(latest.started_at);
+    let at = time::dated(latest.started_at, after.at);
     match moved(latest, after).as_deref() {
         None => ReadBack::NotKnown(format!("the look-up at {at} was not conclusive")),
         Some([]) if record.payment_status == Some(PaymentStatus::Succeeded) => ReadBack::No(

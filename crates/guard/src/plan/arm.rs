@@ -5,7 +5,7 @@ use super::super::action::{Change, ConfirmLevel};
 use super::super::approval::request::{ApprovalRequest, ApprovalState, Need};
 use super::super::approval::{ApprovalAction, withdraw_retry_request};
 use super::super::record_facts::RecordFacts;
-use super::{Armed, Command, OperatorInput, Plan, Refused, draw};
+use super::{Armed, Command, OperatorInput, Plan, Refused, check_binding, draw};
 use payments::ids::{Attempt, Holder};
 use payments::policy::Context;
 use payments::record::Record;
@@ -141,7 +141,7 @@ impl Plan {
                 format!(
                     "Wait. From {} you can continue without approval by giving an incident \
                      id.",
-                    time::clock(opens)
+                    time::dated(opens, facts.at)
                 ),
             )),
             None => Err(Refused::new(
@@ -187,6 +187,9 @@ impl Plan {
                 ),
                 AGAIN,
             ));
+        }
+        if self.mapping.is_some() {
+            check_binding(self.mapping(), &self.promises, &facts.detail.terms, AGAIN)?;
         }
         let again = draw(self.request, facts, context, now)?;
         if again.change != self.change || again.hash != self.hash {

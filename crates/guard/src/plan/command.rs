@@ -3,7 +3,7 @@
 use serde::Serialize;
 
 use super::expect::Expect;
-use super::{OperatorInput, Plan, promised_command};
+use super::{OperatorInput, Plan, promised_command, written_order};
 use crate::action::{Basis, Change};
 use crate::approval::StoredPlan;
 use payments::application::CommandLine;
@@ -65,6 +65,9 @@ pub struct Command {
     /// The team's command that follows the decision.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub command: Option<CommandLine>,
+    /// The hash of the installed functions that the plan was made for.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub mapping: Option<String>,
 }
 
 impl Command {
@@ -105,6 +108,7 @@ impl Command {
             note: None,
             verdict: None,
             command: None,
+            mapping: None,
         }
     }
 
@@ -127,6 +131,7 @@ impl Plan {
             expect,
             failure_reason,
             command: promised_command(&self.promises).cloned(),
+            mapping: self.mapping.clone(),
             owner: Some(input.owner.trim().to_owned()).filter(|owner| !owner.is_empty()),
             ..Command::new(
                 self.change.as_str(),
@@ -171,6 +176,7 @@ impl Plan {
                 .order
                 .clone()
                 .filter(|_| claim.payment.is_none()),
+            order_version: written_order(&self.promises).cloned(),
             provider_ref: self.change.charge().cloned(),
             amount: money.map(|money| money.minor),
             currency: money.map(|money| money.currency.code().to_owned()),

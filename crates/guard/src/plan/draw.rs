@@ -4,6 +4,7 @@ use super::super::action::{Change, KeyTerms, Proof, Request};
 use super::super::approval::request::approval_needed;
 use super::super::plan_line::PlanLine;
 use super::super::record_facts::RecordFacts;
+use super::binding::{binding_parts, mapping_of};
 use super::{
     Phrase, Plan, Refused, command_part, finished, finished_uncharged, hash_of, promised_command,
 };
@@ -113,6 +114,8 @@ pub fn draw(
         latest.map_or_else(|| "no look-up".to_owned(), reported),
     ];
     hashed.extend(order_part(&record));
+    let mapping = mapping_of(&change, &record_facts.detail.terms);
+    hashed.extend(binding_parts(mapping, &promises));
     hashed.extend(command_part(&promises));
     hashed.extend(change.parts());
     let hash = hash_of(&hashed.iter().map(String::as_str).collect::<Vec<&str>>());
@@ -128,6 +131,7 @@ pub fn draw(
         wording,
         hash,
         hashed,
+        mapping: mapping.map(|mapping| mapping.installed.clone()),
         rests_on: latest.cloned().map(Box::new),
         need,
         made_at: now.0,
@@ -227,19 +231,19 @@ fn no_open_retry_request(record_facts: &RecordFacts) -> Result<(), Refused> {
             ),
             format!(
                 "Wait until {}, or withdraw the decision first.",
-                time::clock(resume.not_after)
+                time::dated(resume.not_after, record_facts.at)
             ),
         ));
     }
     Err(Refused::new(
         format!(
             "The record was released for retry at {} ({}), so the recoverer may be charging.",
-            time::clock(resume.at),
+            time::dated(resume.at, record_facts.at),
             resume.number
         ),
         format!(
             "Wait until {}, or withdraw the retry request first.",
-            time::clock(resume.not_after)
+            time::dated(resume.not_after, record_facts.at)
         ),
     ))
 }
@@ -248,8 +252,11 @@ fn resume(record_facts: &RecordFacts, context: &Context, holder: &Holder) -> Dra
     no_open_retry_request(record_facts)?;
     let record = &record_facts.detail.record;
     let terms = &record_facts.detail.terms;
+    let step = step_for(record_facts, context, holder, record_facts.at).step;
+    let is_decline_without_row =
+        matches!(step, Step::FinishAsFailed { .. }) && terms.fails_without_payment();
     let payment = || match (&record.payment, terms.payment_row) {
-        (None, PaymentRow::First) => Err(Refused::new(
+        (None, PaymentRow::First) if !is_decline_without_row => Err(Refused::new(
             "The payment of this record is not known.",
             "Escalate the record.",
         )),
@@ -259,7 +266,10 @@ fn resume(record_facts: &RecordFacts, context: &Context, holder: &Holder) -> Dra
     // id.
     let ends = |charge: &Observed, what: &str, status: PaymentStatus| {
         let (evidence, asked_at) = own_look_up(record_facts, context)?;
-        let reported = format!("look-up at {} found {what}", time::clock(asked_at));
+        let reported = format!(
+            "look-up at {} found {what}",
+            time::dated(asked_at, record_facts.at)
+        );
         let found = PlanLine::NoCharge {
             provider_ref: charge.provider_ref.clone(),
             reported,
@@ -289,7 +299,7 @@ fn resume(record_facts: &RecordFacts, context: &Context, holder: &Holder) -> Dra
             .is_test()
             .then_some(Mode::Live)
     };
-    match step_for(record_facts, context, holder, record_facts.at).step {
+    match step {
         Step::Adopt { charge }
         | Step::FinishAsFailed { charge, .. }
         | Step::FinishAsReversed { charge }
@@ -310,6 +320,15 @@ fn resume(record_facts: &RecordFacts, context: &Context, holder: &Holder) -> Dra
             let what = format!("{} {money} as", charge.class.as_str());
             let (evidence, payment, mut promises) = ends(&charge, &what, PaymentStatus::Succeeded)?;
             let instruction = Instruction::to_record(&record_facts.detail, &charge);
+            if let Some(step) = instruction
+                .as_ref()
+                .filter(|step| step.not_runnable.is_some())
+            {
+                return Err(Refused::new(
+                    step.text(),
+                    "Record the payment in your application, or correct the command.",
+                ));
+            }
             if let Some(command) = instruction.and_then(|instruction| instruction.command) {
                 let newest = record_facts.newest_decision();
                 promises.push(PlanLine::RunCommand { command, newest });
@@ -391,7 +410,7 @@ fn resume(record_facts: &RecordFacts, context: &Context, holder: &Holder) -> Dra
             why,
             format!(
                 "Look the payment up again after {}.",
-                time::clock(look_again)
+                time::dated(look_again, record_facts.at)
             ),
         )),
         Step::NothingToDo => Err(Refused::new(
@@ -428,7 +447,10 @@ fn own_look_up(
 fn not_taken_up(record_facts: &RecordFacts) -> Result<(), Refused> {
     if let Some(resume) = record_facts.requested_retry() {
         let worker = resume.worker.as_deref().unwrap_or("a recoverer");
-        let (state, end) = (resume.state.as_str(), time::clock(resume.not_after));
+        let (state, end) = (
+            resume.state.as_str(),
+            time::dated(resume.not_after, record_facts.at),
+        );
         return Err(Refused::new(
             format!(
                 "{} is {state} by {worker}, which has not reported a result and may have \
@@ -503,10 +525,10 @@ fn hold(record_facts: &RecordFacts, context: &Context) -> Drawn {
         ));
     }
     if record.lease.is_live(record_facts.at) && record.lease.holder.as_ref() != Some(&me) {
-        let until = record
-            .lease
-            .until
-            .map_or_else(|| "later".to_owned(), time::clock);
+        let until = record.lease.until.map_or_else(
+            || "later".to_owned(),
+            |until| time::dated(until, record_facts.at),
+        );
         return Err(Refused::new(
             format!("The lease is held until {until}."),
             format!("Wait until {until}."),
@@ -552,8 +574,8 @@ fn outlives_the_key(
     Err(Refused::new(
         format!(
             "The provider may forget the key at {}, so a hold must end before {}.",
-            time::clock(end),
-            time::clock(edge)
+            time::dated(end, record_facts.at),
+            time::dated(edge, record_facts.at)
         ),
         "Resume the payment now, or escalate it.",
     ))
@@ -597,7 +619,7 @@ fn withdraw(record_facts: &RecordFacts) -> Drawn {
             format!(
                 "{worker} claimed {} at {} and {doing}.",
                 resume.number,
-                time::clock(resume.state_at)
+                time::dated(resume.state_at, record_facts.at)
             ),
             "It can no longer be withdrawn. Wait for the result.",
         ));
@@ -648,9 +670,16 @@ fn wording(change: &Change, promises: &[PlanLine], record_facts: &RecordFacts) -
 pub(crate) fn describe_limits(change: &Change, promises: &[PlanLine]) -> [&'static str; 3] {
     if promised_command(promises).is_some() {
         return [
-            "unstuck sends no charge and no refund, and writes none of your rows; the command is your own code",
-            "whatever the command does",
+            "unstuck itself sends nothing to the provider and writes none of your rows; the command is your own code",
+            "whatever the command does, including a refund",
             "the log has the command's exit status; it is not run again without a new plan",
+        ];
+    }
+    if promises.contains(&PlanLine::ApplicationMayRefund) {
+        return [
+            "unstuck itself sends nothing to the provider and writes none of your rows",
+            "whatever your application does with the step, including a refund",
+            "no decision is stored; safe to plan again",
         ];
     }
     match change {

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use payments::ids::{OrderId, PaymentId, ProviderRef};
+use payments::ids::{OrderId, PaymentId, ProviderRef, Version};
 
 /// The assumptions and guarantees of a plan, as the operator reads them.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
@@ -27,4 +27,7 @@ pub struct Expect {
     /// The order of an operation without a payment row, which its rows may not name.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub order_id: Option<OrderId>,
+    /// The version of the order, if the change writes it.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub order_version: Option<Version>,
 }

@@ -1,10 +1,10 @@
 //! The lines of a plan that say how an operation ends: what the installed function writes, or that a decision is stored.
 
 use crate::plan_line::PlanLine;
-use payments::ids::{ProviderRef, ResumeId};
+use payments::ids::{ProviderRef, ResumeId, Version};
 use payments::payment::PaymentStatus;
 use payments::record::Record;
-use payments::terms::{Finisher, OperationTerms, PaymentWrite, RecordWrite, Writes};
+use payments::terms::{Finisher, OperationTerms, OrderEffect, PaymentWrite, RecordWrite, Writes};
 
 /// Returns the lines that finish an operation with a charge. `charge` is the line that says what
 /// the provider reported, and `newest` is the operation's newest decision so far.
@@ -22,11 +22,20 @@ pub(crate) fn finished(
         terms.fail
     };
     let Finisher::Function(writes) = finisher else {
-        return vec![charge, PlanLine::Decided { status, newest }];
+        let may_refund = terms.application.is_some() && status == PaymentStatus::Succeeded;
+        let mut lines = vec![charge, PlanLine::Decided { status, newest }];
+        lines.extend(may_refund.then_some(PlanLine::ApplicationMayRefund));
+        return lines;
+    };
+    let effect = if status == PaymentStatus::Succeeded {
+        OrderEffect::of_paid(terms, writes)
+    } else {
+        OrderEffect::of_failed(terms, writes)
     };
     let provider_ref = provider_ref.clone();
     let payment = match writes.payment {
-        PaymentWrite::None => None,
+        PaymentWrite::None | PaymentWrite::Never => None,
+        PaymentWrite::Kept => Some(PlanLine::PaymentStays { status }),
         PaymentWrite::Update => Some(PlanLine::PaymentEnds {
             status,
             provider_ref,
@@ -41,6 +50,7 @@ pub(crate) fn finished(
         lease_taken(record, writes),
         Some(charge),
         payment,
+        order_line(record, effect),
         record_done(writes),
     ]
     .into_iter()
@@ -62,10 +72,31 @@ pub(crate) fn finished_uncharged(
         }];
     };
     let payment = (writes.payment == PaymentWrite::Update).then_some(PlanLine::EndsUncharged);
-    [lease_taken(record, writes), payment, record_done(writes)]
-        .into_iter()
-        .flatten()
-        .collect()
+    let order = order_line(record, OrderEffect::of_failed(terms, writes));
+    [
+        lease_taken(record, writes),
+        payment,
+        order,
+        record_done(writes),
+    ]
+    .into_iter()
+    .flatten()
+    .collect()
+}
+
+/// Returns the version at which these lines write the order.
+pub(crate) fn written_order(lines: &[PlanLine]) -> Option<&Version> {
+    lines.iter().find_map(|line| {
+        let PlanLine::Order { effect, .. } = line else {
+            return None;
+        };
+        effect.version()
+    })
+}
+
+fn order_line(record: &Record, effect: Option<OrderEffect>) -> Option<PlanLine> {
+    let (order, effect) = record.order.clone().zip(effect)?;
+    Some(PlanLine::Order { order, effect })
 }
 
 fn lease_taken(record: &Record, writes: Writes) -> Option<PlanLine> {

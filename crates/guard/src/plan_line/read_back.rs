@@ -3,11 +3,12 @@
 use super::super::approval::request::{ResumeRequest, ResumeState};
 use super::super::approval::{self, WAITING_FOR_SERVICE};
 use super::super::record_facts::RecordFacts;
-use super::{PlanLine, ReadBack};
+use super::{PlanLine, ReadBack, order};
 use payments::evidence::{Evidence, LookupOutcome};
 use payments::ids::{ProviderRef, ResumeId};
 use payments::payment::PaymentStatus;
 use payments::record::RecordStatus;
+use payments::terms::{ColumnWrite, Finisher};
 use payments::time::{self, Instant};
 
 impl PlanLine {
@@ -26,7 +27,7 @@ impl PlanLine {
                     let message = format!(
                         "{} at {}",
                         latest.outcome.as_str(),
-                        time::clock(latest.started_at)
+                        time::dated(latest.started_at, after.at)
                     );
                     match &latest.outcome {
                         LookupOutcome::Found { .. } | LookupOutcome::NotFound { .. } => {
@@ -62,38 +63,21 @@ impl PlanLine {
                 status,
                 provider_ref,
                 ..
-            } => match &record.payment_status {
-                Some(now) if now == status => match stored_ref(after, provider_ref) {
-                    ReadBack::Yes(found) => ReadBack::Yes(format!("{now}, {found}")),
-                    ReadBack::No(why) => ReadBack::No(why),
-                    ReadBack::NotKnown(why) => ReadBack::NotKnown(why),
-                },
-                Some(now) => ReadBack::No(format!("payment is {now}")),
-                None => ReadBack::NotKnown("the payment could not be read".to_owned()),
-            },
+            } => payment_ended(after, status, provider_ref),
+            Self::PaymentStays { status } => payment_is(after, status),
+            Self::Order { order, effect } => {
+                order::read_back(effect, order, after.detail.terms.rows.order.as_ref())
+            }
+            Self::ApplicationMayRefund => not_refunded(after),
             Self::Decided { newest, .. } => decided(after, *newest),
             Self::RunCommand { newest, .. } => command_ended(after, *newest),
-            Self::RecordDone { code } => match (&record.status, after.detail.response_code) {
-                (RecordStatus::Done, _) if code.is_none() => ReadBack::Yes("done".to_owned()),
-                (RecordStatus::Done, Some(stored)) if Some(stored) == *code => {
-                    ReadBack::Yes(format!("done, {stored}"))
-                }
-                (RecordStatus::Done, Some(stored)) => {
-                    ReadBack::No(format!("done, but with response {stored}"))
-                }
-                (RecordStatus::Done, None) => {
-                    ReadBack::NotKnown("done, but the stored response could not be read".to_owned())
-                }
-                (RecordStatus::Processing | RecordStatus::Unrecognised(_), _) => {
-                    ReadBack::No(format!("record is {}", record.status))
-                }
-            },
+            Self::RecordDone { code } => record_replays(after, *code),
             Self::HeldBy { holder, .. } | Self::AdvisoryHold { holder, .. } => {
                 let live = record.lease.is_live(after.at);
                 match &record.lease.holder {
                     Some(now) if now == holder && live => {
                         ReadBack::Yes(record.lease.until.map_or_else(String::new, |until| {
-                            format!("until {}", time::clock(until))
+                            format!("until {}", time::dated(until, after.at))
                         }))
                     }
                     Some(now) => ReadBack::No(format!("{now} holds the lease")),
@@ -118,6 +102,9 @@ impl PlanLine {
                 after: since,
                 ..
             } => written(after, action, *since),
+            Self::EndsUncharged if other_payment_failed(after) => ReadBack::Yes(
+                "a payment of this key is FAILED, and another is still open".to_owned(),
+            ),
             Self::EndsUncharged => match (&record.payment_status, &record.provider_ref) {
                 (Some(PaymentStatus::Failed), None) => {
                     ReadBack::Yes("payment FAILED, no charge is stored".to_owned())
@@ -138,8 +125,8 @@ impl PlanLine {
                         "{}: {} since {}, until {}",
                         resume.number,
                         resume.state.as_str(),
-                        time::clock(resume.state_at),
-                        time::clock(resume.not_after)
+                        time::dated(resume.state_at, after.at),
+                        time::dated(resume.not_after, after.at)
                     )),
                     None => ReadBack::No("no new retry request is stored".to_owned()),
                 }
@@ -148,7 +135,7 @@ impl PlanLine {
                 match after.resumes.iter().find(|seen| seen.number == *resume) {
                     Some(seen) if seen.state == ResumeState::Withdrawn => ReadBack::Yes(format!(
                         "{resume} withdrawn at {}",
-                        time::clock(seen.state_at)
+                        time::dated(seen.state_at, after.at)
                     )),
                     Some(seen) => ReadBack::No(format!("{resume} is {}", seen.state.as_str())),
                     None => ReadBack::NotKnown(format!("{resume} is no longer listed")),
@@ -168,17 +155,97 @@ impl PlanLine {
     }
 }
 
-/// Looks for the charge in the rows, or in a decision: until the service has carried that out the rows do not have the charge, and
-/// some tables never do.
+/// Looks for the charge in the team's rows. Until the service has carried out a decision they do not
+/// have it, and some tables never do.
 fn charge_named(after: &RecordFacts, charge: &ProviderRef) -> ReadBack {
     let names_it = |decision: &ResumeRequest| decision.provider_ref.as_ref() == Some(charge);
-    let stores_none = after.detail.record.provider_ref.is_none();
-    if after.waiting_decision().is_some_and(names_it)
-        || (stores_none && after.resumes.iter().any(names_it))
-    {
+    if after.waiting_decision().is_some_and(names_it) {
         return ReadBack::Yes(format!("the decision names {charge}"));
     }
-    stored_ref(after, charge)
+    stored_ref(after, charge).unwrap_or_else(|| {
+        if after.detail.record.status == RecordStatus::Done {
+            ReadBack::Yes(format!("no new charge beside {charge}"))
+        } else {
+            ReadBack::No("no charge is stored".to_owned())
+        }
+    })
+}
+
+fn payment_is(after: &RecordFacts, wanted: &PaymentStatus) -> ReadBack {
+    let of_key = &after.detail.terms.rows.key_payments;
+    match &after.detail.record.payment_status {
+        Some(now) if now == wanted => ReadBack::Yes(now.to_string()),
+        Some(now) if !now.is_final() && of_key.iter().any(|other| other.status == *wanted) => {
+            ReadBack::Yes(format!(
+                "{wanted}, and another payment of this key is still open"
+            ))
+        }
+        Some(now) => ReadBack::No(format!("payment is {now}")),
+        None => ReadBack::NotKnown("the payment could not be read".to_owned()),
+    }
+}
+
+fn payment_ended(after: &RecordFacts, status: &PaymentStatus, charge: &ProviderRef) -> ReadBack {
+    let terms = &after.detail.terms;
+    let finisher = if *status == PaymentStatus::Succeeded {
+        terms.adopt
+    } else {
+        terms.fail
+    };
+    let must_store =
+        !matches!(finisher, Finisher::Function(writes) if writes.charge != ColumnWrite::Written);
+    match (payment_is(after, status), stored_ref(after, charge)) {
+        (ReadBack::Yes(now), Some(ReadBack::Yes(stored))) => {
+            ReadBack::Yes(format!("{now}, {stored}"))
+        }
+        (ReadBack::Yes(_), Some(wrong)) => wrong,
+        (ReadBack::Yes(_), None) if must_store => ReadBack::No("no charge is stored".to_owned()),
+        (status, _) => status,
+    }
+}
+
+/// Whether a row of the key has failed without a charge, while the row that is shown is another one.
+fn other_payment_failed(after: &RecordFacts) -> bool {
+    let mut others = after.detail.terms.rows.key_payments.iter();
+    after.detail.record.payment_status != Some(PaymentStatus::Failed)
+        && others.any(|other| other.status == PaymentStatus::Failed && other.provider_ref.is_none())
+}
+
+/// Whether a retry of the client would get the stored response.
+fn record_replays(after: &RecordFacts, code: Option<i32>) -> ReadBack {
+    let (record, rows) = (&after.detail.record, &after.detail.terms.rows);
+    if record.status != RecordStatus::Done && !rows.is_record_done {
+        return ReadBack::No(format!("record is {}", record.status));
+    }
+    let until = match rows.expires_at.map(|end| (end, time::dated(end, after.at))) {
+        Some((end, shown)) if end <= after.at => {
+            return ReadBack::No(format!(
+                "the record expired at {shown}, so a retry would run again"
+            ));
+        }
+        Some((_, shown)) => format!(", replayed until {shown}"),
+        None => String::new(),
+    };
+    match (code, after.detail.response_code) {
+        (None, _) => ReadBack::Yes(format!("done{until}")),
+        (Some(code), Some(stored)) if stored == code => {
+            ReadBack::Yes(format!("done, {stored}{until}"))
+        }
+        (Some(_), Some(stored)) => ReadBack::No(format!("done, but with response {stored}")),
+        (Some(_), None) => {
+            ReadBack::NotKnown("done, but the stored response could not be read".to_owned())
+        }
+    }
+}
+
+fn not_refunded(after: &RecordFacts) -> ReadBack {
+    let record = &after.detail.record;
+    match &record.payment_status {
+        Some(PaymentStatus::Unrecognised(status)) if status == "refunded" => {
+            ReadBack::No("the payment is refunded".to_owned())
+        }
+        Some(_) | None => ReadBack::Yes("your rows show no refund".to_owned()),
+    }
 }
 
 /// Storing the decision is all that the console promises, so the promise is kept whatever the service has done with it since.
@@ -213,6 +280,9 @@ fn command_ended(after: &RecordFacts, newest: Option<ResumeId>) -> ReadBack {
     let detail = detail.strip_prefix(&operator).unwrap_or(detail).to_owned();
     match result {
         "done" | "not needed" => ReadBack::Yes(detail),
+        "started" | "timed out" if decision.state == ResumeState::Finished => {
+            ReadBack::Yes("the command was cut off, but it has done its work".to_owned())
+        }
         "started" => ReadBack::NotKnown(
             "the command was started, but the audit log has no result for it".to_owned(),
         ),
@@ -231,22 +301,36 @@ fn written(after: &RecordFacts, action: &str, since: Instant) -> ReadBack {
             .find(|entry| entry.lane == "operator" && entry.what == outcome && entry.at >= since)
             .map_or_else(
                 || ReadBack::NotKnown("not in the timeline; see the audit log".to_owned()),
-                |entry| ReadBack::Yes(format!("in the audit log at {}", time::clock(entry.at))),
+                |entry| {
+                    ReadBack::Yes(format!(
+                        "in the audit log at {}",
+                        time::dated(entry.at, after.at)
+                    ))
+                },
             ),
     }
 }
 
-fn stored_ref(after: &RecordFacts, wanted: &ProviderRef) -> ReadBack {
+/// Compares the charge that the team's rows store. Returns `None` if they store none.
+fn stored_ref(after: &RecordFacts, wanted: &ProviderRef) -> Option<ReadBack> {
     // The service may know the charge by another of its ids.
-    let is_alias = |stored: &ProviderRef| {
+    let is_wanted = |stored: &&ProviderRef| {
         let mut charges = after.evidence.iter().flat_map(Evidence::charges);
-        charges.any(|charge| charge.is(stored) && charge.is(wanted))
+        *stored == wanted || charges.any(|charge| charge.is(stored) && charge.is(wanted))
     };
-    match &after.detail.record.provider_ref {
-        Some(stored) if stored == wanted || is_alias(stored) => {
-            ReadBack::Yes(format!("stored charge is {stored}"))
-        }
-        Some(other) => ReadBack::No(format!("stored charge is {other}")),
-        None => ReadBack::No("no charge is stored".to_owned()),
+    let rows = &after.detail.terms.rows;
+    let own = after
+        .detail
+        .record
+        .provider_ref
+        .as_ref()
+        .filter(|_| !rows.is_charge_only_decided);
+    let of_key = rows
+        .key_payments
+        .iter()
+        .filter_map(|other| other.provider_ref.as_ref());
+    match own.into_iter().chain(of_key).find(is_wanted) {
+        Some(stored) => Some(ReadBack::Yes(format!("stored charge is {stored}"))),
+        None => own.map(|other| ReadBack::No(format!("stored charge is {other}"))),
     }
 }

@@ -60,7 +60,7 @@ impl Completion {
         let next = after.waiting_decision().map_or_else(
             || "Running the command again needs a new plan.".to_owned(),
             |decision| {
-                let until = time::clock(decision.not_after);
+                let until = time::dated(decision.not_after, after.at);
                 format!(
                     "Decision {} stays open until {until}. A new plan is possible after that.",
                     decision.number
@@ -83,7 +83,7 @@ impl Completion {
                 let stored = format!(
                     "Decision {number} is stored and is {WAITING_FOR_SERVICE} to {}, until {}.",
                     decision.task(),
-                    time::clock(decision.not_after)
+                    time::dated(decision.not_after, after.at)
                 );
                 let mut sentences = vec![stored];
                 sentences
@@ -95,7 +95,10 @@ impl Completion {
                 sentences.extend(after.detail.terms.direct_writes.advice());
                 Self::WaitingForService(sentences.join(" "))
             }
-            ResumeState::Finished if after.detail.record.status == RecordStatus::Done => {
+            ResumeState::Finished
+                if after.detail.record.status == RecordStatus::Done
+                    || after.detail.terms.rows.is_record_done =>
+            {
                 let mut parts: Vec<String> =
                     command_end.iter().map(|end| (*end).to_owned()).collect();
                 parts.push(format!("your service has carried out decision {number}"));
@@ -103,6 +106,12 @@ impl Completion {
                     parts.push("the payment and order are paid".to_owned());
                 }
                 Self::Done(parts.join("; "))
+            }
+            ResumeState::Refused if decision.worker.is_none() && decision.detail.is_some() => {
+                Self::Contradicted(format!(
+                    "decision {number} has ended, because {}",
+                    decision.detail.as_deref().unwrap_or_default()
+                ))
             }
             ResumeState::Finished
             | ResumeState::Refused

@@ -4,7 +4,7 @@ use super::summary::total;
 use super::{Origin, PlanId, SavedPlan, SavedStep};
 use crate::action::Request;
 use crate::approval::{ApprovalAction, ApprovalProgress, ApprovalRequest, ApprovalState};
-use crate::plan::{Armed, OperatorInput, Phrase, Refused, draw, letters};
+use crate::plan::{Armed, OperatorInput, Phrase, Refused, check_binding, draw, letters};
 use crate::record_facts::RecordFacts;
 use payments::policy::{Context, Policy};
 use payments::time::{self, Instant, Now};
@@ -163,7 +163,7 @@ impl Confirmed {
         let plan = draw(Request::Resume, facts, context, now)?;
         if *plan.hash() != step.hash || plan.record().order != step.order {
             let why = "The provider was asked again, and its response no longer leads to the planned \
-                       step, so the step was skipped.";
+                       step with this configuration and these rows, so the step was skipped.";
             return Err(Refused::new(why, PLAN_AGAIN));
         }
         let is_group = self.plan.steps.len() > 1;
@@ -212,7 +212,12 @@ impl Confirmed {
 fn check_version(step: &SavedStep, facts: &RecordFacts) -> Result<(), Refused> {
     let record = &facts.detail.record;
     if record.version == step.version {
-        return Ok(());
+        return check_binding(
+            step.mapping.as_deref(),
+            &step.promises,
+            &facts.detail.terms,
+            PLAN_AGAIN,
+        );
     }
     let why = format!(
         "The record changed after the plan was made (its status is {}).",

@@ -95,6 +95,9 @@ impl Proposal {
         }
         let agreement = Agreement::of(&facts.detail);
         let has_own_step = facts.detail.terms.application.is_some();
+        let instruction = facts
+            .instruction(&next)
+            .filter(|step| step.not_runnable.is_some());
         let (step, why) = match next {
             Step::NothingToDo if has_own_step => ("nothing", agreement.sentence().to_owned()),
             Step::NothingToDo => ("nothing", refused.to_string()),
@@ -116,7 +119,10 @@ impl Proposal {
             | Step::LetRetry
             | Step::FinishAsNotCharged => ("refuse", refused.to_string()),
         };
-        Self::unplanned(facts.detail.record, step, why)
+        Self {
+            instruction,
+            ..Self::unplanned(facts.detail.record, step, why)
+        }
     }
 
     /// Decides the step for a record that could not be looked up. It never belongs to a plan.
@@ -181,6 +187,7 @@ impl Proposal {
                 hash: plan.hash().clone(),
                 promises: plan.promises().to_vec(),
                 planned_at,
+                mapping: plan.mapping().map(str::to_owned),
             }),
             batch,
         }

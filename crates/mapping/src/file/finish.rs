@@ -7,7 +7,7 @@ use payments::terms::StagingCharges;
 use strum::VariantArray as _;
 use toml::de::DeValue;
 
-use crate::finish::{Finish, Insert, LateWorker, Row, Step, Value, Writes};
+use crate::finish::{Expression, Finish, Insert, LateWorker, Row, Step, Value, Writes};
 use crate::{Mapping, Relation, UNFINISHED};
 
 /// The relations whose rows a step may update.
@@ -199,6 +199,11 @@ fn value(written: &DeValue<'_>) -> Result<Value, String> {
             .collect::<Result<_, _>>()
             .map(Value::List),
         DeValue::Table(fields) => {
+            if fields.len() == 1
+                && let Some(sql) = fields.get("sql").and_then(|sql| sql.get_ref().as_str())
+            {
+                return Expression::parse(sql).map(Value::Sql);
+            }
             let fields = fields
                 .iter()
                 .map(|(name, field)| Ok((name.get_ref().to_string(), value(field.get_ref())?)));

@@ -6,7 +6,7 @@ use declared::Section;
 use toml::de::DeValue;
 
 use crate::finish::{Piece, pieces};
-use crate::link::INDIRECT;
+use crate::link::{INDIRECT, expression_role};
 use crate::relation::POINTS;
 use crate::{Kind, Mapping, Placed, Relation, SAME_ROW, Source, Table};
 
@@ -15,7 +15,7 @@ const FORMS: &str = "a column, a list, { value = \"the same for every row\" }, {
 
 const LINK_FORMS: &str = "{ scope = \"column\", key = \"column\" }, or one of { id = … }, { payment_id = … } and { \
  provider_ref = … }. Each pairs a field of the idempotency record with the payment's column \
- that holds the same value";
+ that holds the same value, or with { sql = \"an expression\" }";
 
 const POINTS_FORM: &str =
     "{ not_sent = [\"word\"], maybe_sent = [\"word\"], charged = [\"word\"] }";
@@ -36,7 +36,15 @@ pub(super) fn read(relation: Relation, mut section: Section<'_>) -> Table {
             section.require(role);
         }
         let source = if *kind == Kind::Link {
-            section.typed(role, LINK_FORMS, parts)
+            section.typed(role, LINK_FORMS, link).map(|link| {
+                let place = link.span();
+                let (source, expressions) = link.into_inner();
+                let line = section.line_of(&place);
+                for (part, source) in expressions {
+                    roles.insert(expression_role(&part), Placed { source, line });
+                }
+                toml::Spanned::new(place, source)
+            })
         } else if *kind == Kind::Points {
             section.typed(role, POINTS_FORM, parts)
         } else {
@@ -96,6 +104,23 @@ fn source(value: &DeValue<'_>) -> Option<Source> {
     }
 }
 
+/// Reads a link, and apart from it the expressions of its parts. Such a part has no columns.
+fn link(value: &DeValue<'_>) -> Option<(Source, Vec<(String, Source)>)> {
+    let mut parts = BTreeMap::new();
+    let mut expressions = Vec::new();
+    for (name, written) in value.as_table()? {
+        let name = name.get_ref().to_string();
+        let source = source(written.get_ref())?;
+        parts.insert(name.clone(), source.words().to_vec());
+        if matches!(source, Source::Sql(_)) {
+            expressions.push((name, source));
+        } else if source.words().is_empty() {
+            return None;
+        }
+    }
+    Some((Source::Parts(parts), expressions))
+}
+
 fn parts(value: &DeValue<'_>) -> Option<Source> {
     let parts = value.as_table()?.iter().map(|(name, words)| {
         let words = words.get_ref();
@@ -120,9 +145,9 @@ fn fits(role: &str, kind: Kind, source: &Source) -> Result<(), String> {
             let names: Vec<&str> = parts.keys().map(String::as_str).collect();
             let is_known = matches!(names.as_slice(), ["key"] | ["key", "scope"])
                 || matches!(names.as_slice(), [only] if INDIRECT.contains(only));
-            let is_sized = parts.iter().all(|(name, columns)| {
-                columns.len() == 1 || (name == "scope" && !columns.is_empty())
-            });
+            let is_sized = parts
+                .iter()
+                .all(|(name, columns)| columns.len() <= 1 || name == "scope");
             if is_known && is_sized {
                 Ok(())
             } else {

@@ -2,17 +2,17 @@
 
 use strum::VariantArray as _;
 
+use super::fit::misfit;
 use super::statement::{Statement, Target, leased_relation, statements};
 use super::{Placeholder, Step, Value};
 use crate::{Relation, Schema, Source};
-use monitor::store_error::StoreError;
 
 /// A mistake and its line.
 type Wrong = (usize, String);
 
 /// # Errors
 /// The first mistake, with its line and what to write.
-pub(crate) fn check(schema: &Schema) -> Result<(), StoreError> {
+pub(crate) fn check(schema: &Schema) -> Result<(), String> {
     let Some(finish) = schema.finish() else {
         return Ok(());
     };
@@ -23,20 +23,57 @@ pub(crate) fn check(schema: &Schema) -> Result<(), StoreError> {
         let all = statements(schema, *step);
         let checked = all.iter().try_for_each(|statement| {
             check_columns(schema, statement)?;
+            check_expressions(schema, statement)?;
             check_status(schema, *step, statement)
         });
         checked
             .and_then(|()| check_complete(schema, *step, &all).map_err(|what| (writes.line, what)))
-            .map_err(|(line, what)| {
-                schema.wrong(
-                    line,
-                    &format!(
-                        "[schemas.{}.finish.{}]: {what}",
-                        schema.mapping.name,
-                        step.as_str()
-                    ),
-                )
-            })?;
+            .map_err(|(line, what)| schema.about_step(*step, line, &what))?;
+    }
+    Ok(())
+}
+
+impl Schema {
+    /// A message about a line of a step.
+    pub(super) fn about_step(&self, step: Step, line: usize, what: &str) -> String {
+        let mapping = &self.mapping;
+        let section = format!("[schemas.{}.finish.{}]", mapping.name, step.as_str());
+        format!("{}:{line}: {section}: {what}", mapping.file)
+    }
+}
+
+fn check_expressions(schema: &Schema, statement: &Statement) -> Result<(), Wrong> {
+    let Some(table) = statement.found(schema) else {
+        return Ok(());
+    };
+    for (name, value) in &statement.row.values {
+        let wrong = |what: String| Err((statement.row.line, format!("the value of {name} {what}")));
+        for expression in value.expressions() {
+            for column in expression.columns() {
+                if !matches!(statement.target, Target::Update(_)) {
+                    return wrong(format!(
+                        "reads the column {column}, but a new row has no old values. Use \
+                         {{record.COLUMN}} or {{payment.COLUMN}}"
+                    ));
+                }
+                if table.column(column).is_none() {
+                    return wrong(format!(
+                        "names {column}, which is no column of {}. Its columns are {}",
+                        table.name,
+                        table.column_names()
+                    ));
+                }
+            }
+            let key = (statement.table.clone(), expression.clone());
+            if let Some(Err(why)) = schema.expression_types.get(&key) {
+                return wrong(format!("is not valid: {why}"));
+            }
+        }
+        if let Some(why) =
+            misfit(schema, statement, name).filter(|_| matches!(value, Value::Sql(_)))
+        {
+            return Err((statement.row.line, why));
+        }
     }
     Ok(())
 }
@@ -140,7 +177,10 @@ fn check_status(schema: &Schema, step: Step, statement: &Statement) -> Result<()
         .flat_map(|source| source.words())
         .map(String::as_str)
         .collect();
-    match statement.row.values.get(column).and_then(Value::constant) {
+    let value = statement.row.values.get(column);
+    match value.and_then(Value::constant) {
+        // The function checks the result of an expression after it has written the row.
+        None if matches!(value, Some(Value::Sql(_))) => Ok(()),
         Some(word) if words.contains(&word) => Ok(()),
         Some(_) | None => Err((
             statement.row.line,
@@ -203,7 +243,9 @@ fn check_complete(schema: &Schema, step: Step, all: &[Statement]) -> Result<(), 
             schema.mapping.section(Relation::Payments)
         ));
     }
-    if is_unfinished && !has(Target::Update(Relation::Payments)) {
+    // Some services keep no payment row for a decline. A payment that has one is then refused.
+    let fails_record_alone = step == Step::Fail && has(Target::Update(Relation::IdempotencyKeys));
+    if is_unfinished && !has(Target::Update(Relation::Payments)) && !fails_record_alone {
         return Err(
             "the payment would stay unfinished after this step. Add payments = { … } with its \
              new status"

@@ -4,12 +4,18 @@ use std::fmt::Write as _;
 
 use strum::VariantArray as _;
 
+use super::render::{ColumnValue, VALUES, placeholder_values};
+use super::same_row::SameRow;
 use super::statement::{Statement, Target, leased_relation, statements};
-use super::value::VALUES;
-use super::{Placeholder, Step, Value};
-use crate::sql::{literal, minor_units, quoted};
+use super::{Placeholder, Step};
+use crate::sql::{literal, quoted};
 use crate::template::Templates;
-use crate::{Relation, Schema};
+use crate::{Relation, Schema, Source, zone};
+
+/// Ends a RAISE whose message the operator is shown as the reason for a refusal.
+const AS_REFUSAL: &str = "USING ERRCODE = 'UN001'";
+
+const IS_UNFINISHED: &str = "p_target.payment_status IN ('created', 'pending', 'unknown')";
 
 /// `service_writes(p_target, p_step)`: whether the function carries the step out on this operation.
 pub(crate) fn writes_body(schema: &Schema) -> String {
@@ -27,41 +33,38 @@ pub(crate) fn writes_body(schema: &Schema) -> String {
     format!("SELECT (false{}) IS TRUE", cases.collect::<String>())
 }
 
-/// `service_lock_rows(scope, key, order)`: locks the record, then the payments of the operation and of its order by id.
+/// `service_lock_rows(scope, key, order)`: locks the record, then its order, then the payments of the operation and of its order.
 ///
+/// The order comes before the payments, so that a payment which the service records under the order's lock is seen and locked too.
 /// Locking needs a right to update, so only tables that `[finish]` updates are locked. Where the service carries a decision
 /// out, it locks its own rows, and the decision is checked again then.
 pub(crate) fn lock_body(schema: &Schema, templates: &Templates<'_>) -> String {
-    let all: Vec<Statement> = Step::VARIANTS
-        .iter()
-        .flat_map(|step| statements(schema, *step))
-        .collect();
-    let updated = |relation| {
-        all.iter()
-            .find(|statement| statement.target == Target::Update(relation))?
-            .found(schema)
-    };
     let mut body = "BEGIN\n".to_owned();
-    if let Some(keys) = updated(Relation::IdempotencyKeys) {
+    if schema.updates(Relation::IdempotencyKeys) {
         let record = is_record(schema, Relation::IdempotencyKeys, "$1", "$2");
+        let keys = schema.whole_name(Relation::IdempotencyKeys);
         writeln!(
             body,
-            "  PERFORM 1 FROM {} AS t WHERE {record} FOR UPDATE;",
-            keys.whole_name()
+            "  PERFORM 1 FROM {keys} AS t WHERE {record} FOR UPDATE;"
         )
         .ok();
     }
-    if let (Some(payments), Ok(ids)) = (
-        updated(Relation::Payments),
-        templates.fill("install/service/payments_to_lock.sql"),
-    ) {
-        let bound = schema.bound(Relation::Payments);
+    for relation in [Relation::Orders, Relation::Payments] {
+        let ids = templates.fill(&format!(
+            "install/service/{}_to_lock.sql",
+            relation.as_str()
+        ));
+        let Some(ids) = ids.ok().filter(|_| schema.updates(relation)) else {
+            continue;
+        };
+        let bound = schema.bound(relation);
         let id = bound.id_raw(bound.source("id"));
         writeln!(
             body,
-            "  PERFORM 1 FROM {} AS t WHERE {id} = ANY (ARRAY(\n{})) ORDER BY {id} FOR UPDATE;",
-            payments.whole_name(),
-            ids.sql()
+            "  PERFORM 1 FROM {} AS t WHERE {id} = ANY (ARRAY(\n{})){} ORDER BY {id} FOR UPDATE;",
+            schema.whole_name(relation),
+            ids.sql(),
+            and_only(schema, relation)
         )
         .ok();
     }
@@ -69,11 +72,16 @@ pub(crate) fn lock_body(schema: &Schema, templates: &Templates<'_>) -> String {
 }
 
 /// `service_write(p_target, p_step, p_values)`: runs the statements of a step, and returns the payment's id.
-/// The caller holds the locks, and has compared the rows with the version that the plan was made for.
+///
+/// The caller holds the locks, and has compared the rows with the versions that the plan was made for. It sets `order_write` in
+/// `p_values` to `all` or `keep_status` if the order is to be written. Values are computed in UTC, and written in the team's zone,
+/// in which its triggers and defaults expect to run.
 pub(crate) fn write_body(schema: &Schema) -> String {
     let mut body = format!(
-        "#variable_conflict use_column\nDECLARE\n  {VALUES} jsonb := p_values || {};\n  unstuck_rows bigint;\nBEGIN\n",
-        typed_values(schema)
+        "#variable_conflict use_column\nDECLARE\n  {VALUES} jsonb := {};\n  unstuck_zone text := {};\n  \
+         unstuck_column text;\n  unstuck_rows bigint;\nBEGIN\n",
+        placeholder_values(schema),
+        zone::of_team(schema)
     );
     for step in Step::VARIANTS {
         let all = statements(schema, *step);
@@ -90,53 +98,34 @@ pub(crate) fn write_body(schema: &Schema) -> String {
             body.push_str(&load_row(schema, Relation::Payments, "payment_row"));
         }
         for statement in &all {
-            body.push_str(&block(schema, statement));
+            body.push_str(&block(schema, *step, statement));
         }
         body.push_str("  END IF;\n");
     }
-    body + &format!("  RETURN {VALUES} ->> 'payment';\nEND")
-}
-
-/// The placeholders whose values depend on the service's column types.
-fn typed_values(schema: &Schema) -> String {
-    let with_role = |role: &str| {
-        let relations =
-            [Relation::Payments, Relation::IdempotencyKeys].map(|relation| schema.bound(relation));
-        relations
-            .into_iter()
-            .find(|bound| bound.table.has(role))
-            .unwrap_or(schema.bound(Relation::Payments))
-    };
-    let amount = if with_role("amount").is_major() {
-        format!(
-            "(SELECT round(p_target.amount / u.units, log(u.units)::int) FROM (SELECT ({})::numeric AS units) u)",
-            minor_units("p_target.currency")
-        )
-    } else {
-        "p_target.amount".to_owned()
-    };
-    let order = with_role("order_id").parameter("p_target.order_id", "order_id");
-    let payment = schema
-        .bound(Relation::Payments)
-        .parameter("p_target.payment_id", "id");
-    let lease = leased_relation(schema)
-        .and_then(|relation| schema.table(relation)?.duration("lease"))
-        .map_or(0, |lease| lease.0);
-    format!(
-        "jsonb_build_object(\n    'amount', {amount},\n    'order', {order},\n    'payment', {payment},\n    \
-         'attempt', greatest(p_target.attempt, 0) + 1,\n    'locked_at', (p_values ->> 'until')::timestamptz - interval '{lease} seconds')"
+    body + &format!(
+        "  PERFORM set_config('timezone', unstuck_zone, true);\n  \
+         SET CONSTRAINTS ALL IMMEDIATE;\n  \
+         RETURN {VALUES} ->> 'payment';\n\
+         EXCEPTION WHEN data_exception OR check_violation OR not_null_violation THEN\n  \
+         IF unstuck_column IS NULL THEN\n    RAISE;\n  END IF;\n  \
+         RAISE EXCEPTION 'The value that [finish.%] gives % is NULL or does not fit its column (SQLSTATE %). Correct that value or \
+         the row that it is computed from, and make a new plan.', p_step, unstuck_column, SQLSTATE {AS_REFUSAL};\nEND"
     )
 }
 
 fn load_row(schema: &Schema, relation: Relation, name: &str) -> String {
-    let table = schema
-        .found(relation)
-        .map(crate::catalog::CatalogTable::whole_name)
-        .unwrap_or_default();
+    let table = schema.whole_name(relation);
     let own = own_row(schema, relation);
     format!(
         "    {VALUES} := {VALUES} || jsonb_build_object('{name}', (SELECT to_jsonb(t.*) FROM {table} AS t WHERE {own} LIMIT 1));\n"
     )
+}
+
+fn and_only(schema: &Schema, relation: Relation) -> String {
+    match schema.bound(relation).source("only") {
+        Some(Source::Where(only)) => format!(" AND ({only})"),
+        _ => String::new(),
+    }
 }
 
 /// The condition that the row `t` of a relation has this scope and key.
@@ -156,30 +145,31 @@ fn is_record(schema: &Schema, relation: Relation, scope: &str, key: &str) -> Str
         )
         .ok();
     }
-    if let Some(crate::Source::Where(only)) = bound.source("only") {
-        write!(condition, " AND ({only})").ok();
-    }
-    condition
+    condition + &and_only(schema, relation)
 }
 
-/// The condition that the row `t` of a relation is the operation's own.
-fn own_row(schema: &Schema, relation: Relation) -> String {
+/// The condition that the row `t` of a relation has this id.
+fn has_id(schema: &Schema, relation: Relation, id: &str) -> String {
     let bound = schema.bound(relation);
-    let by_id = |value: &str| {
-        format!(
-            "{} = {}",
-            bound.id_raw(bound.source("id")),
-            bound.parameter(value, "id")
-        )
-    };
+    format!(
+        "{} = {}{}",
+        bound.id_raw(bound.source("id")),
+        bound.parameter(id, "id"),
+        and_only(schema, relation)
+    )
+}
+
+/// The condition that the row `t` of a relation is that of the operation `p_target`.
+pub fn own_row(schema: &Schema, relation: Relation) -> String {
     if relation == Relation::Payments {
-        return by_id("p_target.payment_id");
+        return has_id(schema, relation, "p_target.payment_id");
     }
     if relation == Relation::Orders {
-        return by_id("p_target.order_id");
+        return has_id(schema, relation, "p_target.order_id");
     }
     let record = is_record(schema, relation, "p_target.scope", "p_target.key");
-    match bound
+    match schema
+        .bound(relation)
         .table
         .column("attempt")
         .filter(|_| relation == Relation::Attempts)
@@ -190,10 +180,17 @@ fn own_row(schema: &Schema, relation: Relation) -> String {
 }
 
 /// When a statement runs.
-fn condition(schema: &Schema, statement: &Statement) -> String {
+fn condition(schema: &Schema, step: Step, statement: &Statement) -> String {
     match &statement.target {
+        Target::Update(Relation::Payments) if step.ends_operation() => IS_UNFINISHED.to_owned(),
         Target::Update(Relation::Payments) => "p_target.payment_id IS NOT NULL".to_owned(),
-        Target::Update(Relation::Orders) => "p_target.order_id IS NOT NULL".to_owned(),
+        Target::Update(Relation::Orders) if step.ends_operation() => {
+            "p_values ->> 'order_write' IS NOT NULL".to_owned()
+        }
+        // A hold has no plan line for the order, so it writes only one that is still unpaid.
+        Target::Update(Relation::Orders) => {
+            "unstuck.service_standing(p_target) ->> 'order_standing' = 'unpaid'".to_owned()
+        }
         Target::Update(_) => "p_target.record_state = 'open'".to_owned(),
         // Without a charge there is nothing to record, and no amount.
         Target::InsertPayment => {
@@ -220,81 +217,155 @@ fn condition(schema: &Schema, statement: &Statement) -> String {
     }
 }
 
-/// One statement. Each value is first assigned to a variable of its column's type, which converts it.
-fn block(schema: &Schema, statement: &Statement) -> String {
+/// One statement. Each value is first assigned to a field of the table's row type, which converts it.
+fn block(schema: &Schema, step: Step, statement: &Statement) -> String {
     let Some(found) = statement.found(schema) else {
         return String::new();
     };
     let table = found.whole_name();
-    let mapped = schema
-        .mapping
-        .tables
-        .iter()
-        .find(|(_, mapped)| mapped.from == statement.table);
-    let zone = schema
-        .bound(mapped.map_or(Relation::Payments, |(relation, _)| *relation))
-        .zone();
-    let mut declarations = String::new();
-    let mut columns = Vec::new();
-    let mut variables = Vec::new();
-    let mut assignments = Vec::new();
-    for (nth, (name, value)) in statement.row.values.iter().enumerate() {
-        let column = quoted(name);
-        let variable = format!("unstuck_{nth}");
-        let type_name = found.column(name).map_or("", |column| &column.type_name);
-        writeln!(
-            declarations,
-            "        {variable} {table}.{column}%TYPE := {};",
-            value.for_column(type_name, &zone)
-        )
-        .ok();
-        // An operation that ends without a charge keeps what the column has.
-        let is_ref = *value == Value::named("ref");
-        assignments.push(if is_ref {
-            format!("{column} = coalesce({variable}, t.{column})")
-        } else {
-            format!("{column} = {variable}")
-        });
-        columns.push(column);
-        variables.push(variable);
+    let values = statement.values(schema);
+    let mut lines = Vec::new();
+    let mut old_row = String::new();
+    if let Target::Update(relation) = statement.target {
+        old_row = format!("FROM {table} AS t WHERE {}", own_row(schema, relation));
     }
-    let insert = format!(
-        "INSERT INTO {table} AS t ({}) VALUES ({})",
-        columns.join(", "),
-        variables.join(", ")
-    );
-    let sql = match &statement.target {
-        Target::Update(relation) => {
-            let update = format!(
-                "UPDATE {table} AS t SET {}\n          WHERE {};",
-                assignments.join(", "),
-                own_row(schema, *relation)
-            );
-            if *relation == Relation::Attempts {
-                update
-            } else {
-                update + &exactly_one_row(*relation)
-            }
+    for value in &values {
+        lines.extend(assignment(&found.name, value, &old_row));
+    }
+    lines.push("unstuck_column := NULL;".to_owned());
+    lines.push("PERFORM set_config('timezone', unstuck_zone, true);".to_owned());
+    match statement.target {
+        Target::Update(relation) => lines.extend(update(schema, step, relation, &values)),
+        Target::InsertPayment => lines.extend(insert_payment(schema, &values)),
+        Target::Insert(_) => {
+            lines.extend(insert_once(
+                schema,
+                step,
+                statement,
+                &insert(&table, &values),
+            ));
         }
-        Target::InsertPayment => {
-            let payments = schema.bound(Relation::Payments);
-            let id = payments.id_raw(payments.source("id"));
-            format!(
-                "{insert}\n          RETURNING {VALUES} || jsonb_build_object('payment', {id}, 'payment_row', to_jsonb(t.*)) INTO STRICT {VALUES};"
-            )
-        }
-        Target::Insert(_) => insert + ";",
-    };
+    }
+    lines.push("PERFORM set_config('timezone', 'UTC', true);".to_owned());
     format!(
-        "    IF {} THEN\n      DECLARE\n{declarations}      BEGIN\n        {sql}\n      END;\n    END IF;\n",
-        condition(schema, statement)
+        "    IF {} THEN\n      DECLARE\n        unstuck_new {table}%ROWTYPE;\n      BEGIN\n        {}\n      END;\n    END IF;\n",
+        condition(schema, step, statement),
+        lines.join("\n        ")
     )
 }
 
-fn exactly_one_row(relation: Relation) -> String {
+pub(super) fn new_value(column: &str) -> String {
+    format!("unstuck_new.{}", quoted(column))
+}
+
+fn assignment(table: &str, value: &ColumnValue, old_row: &str) -> Vec<String> {
+    let evaluated = |sql: &str| {
+        if value.reads_old_row {
+            format!("(SELECT {sql} {old_row} LIMIT 1)")
+        } else {
+            format!("({sql})")
+        }
+    };
+    let name = literal(&format!("{table}.{}", value.column));
+    let mut lines = vec![format!("unstuck_column := {name};")];
+    for required in &value.required {
+        let is_null = evaluated(&format!("{required} IS NULL"));
+        lines.push(format!(
+            "IF {is_null} THEN RAISE null_value_not_allowed; END IF;"
+        ));
+    }
+    lines.push(format!(
+        "{} := {};",
+        new_value(&value.column),
+        evaluated(&value.sql)
+    ));
+    lines
+}
+
+fn update(schema: &Schema, step: Step, relation: Relation, values: &[ColumnValue]) -> Vec<String> {
+    let is_order_status = |column: &str| {
+        relation == Relation::Orders
+            && step == Step::Adopt
+            && schema
+                .order_status()
+                .is_some_and(|status| status.reads(column))
+    };
+    let assignments = values.iter().map(|value| {
+        let (column, new) = (quoted(&value.column), new_value(&value.column));
+        if is_order_status(&value.column) {
+            format!("{column} = CASE p_values ->> 'order_write' WHEN 'keep_status' THEN t.{column} ELSE {new} END")
+        } else {
+            format!("{column} = {new}")
+        }
+    });
+    let mut lines = vec![format!(
+        "UPDATE {} AS t SET {} WHERE {};",
+        schema.whole_name(relation),
+        assignments.collect::<Vec<_>>().join(", "),
+        own_row(schema, relation)
+    )];
+    if relation != Relation::Attempts {
+        lines.push("GET DIAGNOSTICS unstuck_rows = ROW_COUNT;".to_owned());
+        lines.push(format!(
+            "IF unstuck_rows <> 1 THEN RAISE EXCEPTION 'The step would write % rows of {} instead of one. Check the columns that \
+             the mapping identifies a row by, its `only`, and the table''s triggers.', unstuck_rows {AS_REFUSAL}; END IF;",
+            relation.as_str()
+        ));
+    }
+    lines
+}
+
+fn insert(table: &str, values: &[ColumnValue]) -> String {
+    let list = |name: fn(&str) -> String| {
+        let names = values.iter().map(|value| name(&value.column));
+        names.collect::<Vec<_>>().join(", ")
+    };
     format!(
-        "\n        GET DIAGNOSTICS unstuck_rows = ROW_COUNT;\n        IF unstuck_rows <> 1 THEN\n          \
-         RAISE EXCEPTION 'the step would write % rows of {} instead of one. Check the columns that the mapping identifies a row by', unstuck_rows;\n        END IF;",
-        relation.as_str()
+        "INSERT INTO {table} AS t ({}) VALUES ({})",
+        list(quoted),
+        list(new_value)
     )
+}
+
+fn insert_payment(schema: &Schema, values: &[ColumnValue]) -> Vec<String> {
+    let payments = schema.bound(Relation::Payments);
+    let table = schema.whole_name(Relation::Payments);
+    let id = payments.id_value(payments.source("id"));
+    let is_seen = has_id(
+        schema,
+        Relation::Payments,
+        &format!("({VALUES} ->> 'payment')"),
+    );
+    vec![
+        format!(
+            "{} RETURNING {VALUES} || jsonb_build_object('payment', {id}, 'payment_row', to_jsonb(t.*)) INTO STRICT {VALUES};",
+            insert(&table, values)
+        ),
+        format!(
+            "IF NOT EXISTS (SELECT 1 FROM {table} AS t WHERE {is_seen}) THEN RAISE EXCEPTION 'The new payment would be outside the \
+             mapping''s `only`. Set the columns of that condition in [finish].' {AS_REFUSAL}; END IF;"
+        ),
+    ]
+}
+
+/// Inserts a row, unless the service has written it together with a payment that is already final.
+fn insert_once(schema: &Schema, step: Step, statement: &Statement, insert: &str) -> Vec<String> {
+    let mut lines = Vec::new();
+    let is_final = format!("NOT {IS_UNFINISHED}");
+    match (statement.same_row(schema, step), statement.found(schema)) {
+        (SameRow::Where { condition, .. }, Some(table)) => {
+            let exists = format!("EXISTS (SELECT 1 FROM {} AS t WHERE {condition})", table.whole_name());
+            lines.push(format!("unstuck_rows := 0; IF {is_final} THEN unstuck_rows := ({exists})::int; END IF;"));
+            lines.push(format!("IF unstuck_rows = 0 THEN {insert}; END IF;"));
+            return lines;
+        }
+        (SameRow::Unrecognisable, Some(table)) => lines.push(format!(
+            "IF {is_final} THEN RAISE EXCEPTION 'The payment is already final, and it cannot be seen whether your service wrote its \
+             row of %. Give that row a column with {{payment}}, or limit it to unfinished payments with \"@from\".', {} {AS_REFUSAL}; END IF;",
+            literal(&table.name)
+        )),
+        (SameRow::NeverWritten, _) | (_, None) => {}
+    }
+    lines.push(format!("{insert};"));
+    lines
 }

@@ -1,14 +1,16 @@
 //! The statements of one step: what a team wrote in `[finish]`, and the columns that follow from the mapping.
 
+use strum::VariantArray as _;
+
 use super::{Placeholder, Row, Step, Value, Writes};
 use crate::catalog::CatalogTable;
 use crate::link::Link;
-use crate::profile::Effects;
 use crate::{Relation, Schema, Source};
-use payments::terms::{PaymentRow, RecordWrite};
+use payments::terms::PaymentRow;
 
+/// One UPDATE or INSERT. [`Statement::values`] returns the SQL of its values.
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) struct Statement {
+pub struct Statement {
     pub target: Target,
     /// The table as the mapping names it.
     pub table: String,
@@ -16,7 +18,7 @@ pub(crate) struct Statement {
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
-pub(crate) enum Target {
+pub enum Target {
     /// The operation's own row of a relation.
     Update(Relation),
     /// The payment row of an operation that has none.
@@ -38,6 +40,17 @@ impl Statement {
             .any(wanted)
     }
 
+    /// The values that it gives the columns which a role reads.
+    pub(super) fn values_for<'v>(
+        &'v self,
+        role: Option<&'v Source>,
+    ) -> impl Iterator<Item = &'v Value> {
+        let values = self.row.values.iter();
+        values
+            .filter(move |(column, _)| role.is_some_and(|source| source.reads(column)))
+            .map(|(_, value)| value)
+    }
+
     /// The right that the statement needs on its columns.
     pub(crate) fn privilege(&self) -> &'static str {
         match self.target {
@@ -54,7 +67,8 @@ pub(crate) fn leased_relation(schema: &Schema) -> Option<Relation> {
         .find(|relation| schema.table(*relation).is_some_and(crate::Table::has_lease))
 }
 
-fn counting_relation(schema: &Schema) -> Option<Relation> {
+/// The relation whose attempt the plan shows and `{attempt}` continues.
+pub(super) fn counting_relation(schema: &Schema) -> Option<Relation> {
     let counts = |relation: &Relation| {
         schema
             .table(*relation)
@@ -74,7 +88,7 @@ pub(crate) fn payment_row(schema: &Schema) -> PaymentRow {
 }
 
 /// The statements of a step in the order in which they run; none when the step writes nothing here.
-pub(crate) fn statements(schema: &Schema, step: Step) -> Vec<Statement> {
+pub fn statements(schema: &Schema, step: Step) -> Vec<Statement> {
     let Some(finish) = schema.finish() else {
         return Vec::new();
     };
@@ -86,6 +100,7 @@ pub(crate) fn statements(schema: &Schema, step: Step) -> Vec<Statement> {
         (Step::Release, _, None) | (_, None, _) => return Vec::new(),
         (_, Some(writes), _) => writes.clone(),
     };
+    add_versions(schema, step, &mut writes);
     add_lease(schema, step, &mut writes);
     let payments = schema.table(Relation::Payments);
     let is_payments = |table: &str| payments.is_some_and(|payments| payments.from == table);
@@ -94,9 +109,7 @@ pub(crate) fn statements(schema: &Schema, step: Step) -> Vec<Statement> {
         .into_iter()
         .partition(|insert| is_payments(&insert.table));
     let mut new_payment = named_payment.into_iter().next().map(|insert| insert.row);
-    if matches!(step, Step::Adopt | Step::Fail)
-        && !payments.is_some_and(crate::Table::has_unfinished_state)
-    {
+    if step.ends_operation() && !payments.is_some_and(crate::Table::has_unfinished_state) {
         new_payment = new_payment.or(writes.updates.remove(&Relation::Payments));
     }
     let mut all = Vec::new();
@@ -130,7 +143,43 @@ pub(crate) fn statements(schema: &Schema, step: Step) -> Vec<Statement> {
     all
 }
 
-/// Adds what the fencing needs: the attempt is raised, and a hold or its release writes the lease.
+/// Raises the version column of every row that a step updates, so that a late worker's optimistic lock fails.
+fn add_versions(schema: &Schema, step: Step, writes: &mut Writes) {
+    if step == Step::Release {
+        return;
+    }
+    for relation in [
+        Relation::IdempotencyKeys,
+        Relation::Payments,
+        Relation::Orders,
+    ] {
+        let Some(table) = schema.table(relation) else {
+            continue;
+        };
+        let Some(column) = table.column("attempt") else {
+            continue;
+        };
+        let is_inserted = relation == Relation::Payments && !table.has_unfinished_state();
+        let is_held = step == Step::Hold && relation != Relation::Orders;
+        if (is_held && !is_inserted) || counting_relation(schema) == Some(relation) {
+            let line = writes.line;
+            writes.updates.entry(relation).or_insert_with(|| Row {
+                line,
+                ..Row::default()
+            });
+        }
+        let value = match (is_inserted, counting_relation(schema) == Some(relation)) {
+            (false, _) => Value::Increment,
+            (true, true) => Value::named("attempt"),
+            (true, false) => continue,
+        };
+        if let Some(row) = writes.updates.get_mut(&relation) {
+            row.values.entry(column.to_owned()).or_insert(value);
+        }
+    }
+}
+
+/// Adds the lease to a hold and to its release.
 fn add_lease(schema: &Schema, step: Step, writes: &mut Writes) {
     let line = writes.line;
     let mut set = |relation: Relation, role: &str, name: &'static str| {
@@ -144,9 +193,6 @@ fn add_lease(schema: &Schema, step: Step, writes: &mut Writes) {
                 .or_insert_with(|| Value::named(name));
         }
     };
-    if let Some(relation) = counting_relation(schema).filter(|_| step != Step::Release) {
-        set(relation, "attempt", "attempt");
-    }
     let Some(relation) =
         leased_relation(schema).filter(|_| matches!(step, Step::Hold | Step::Release))
     else {
@@ -191,12 +237,17 @@ fn with_mapped_columns(schema: &Schema, mut row: Row) -> Row {
         .collect();
     match schema.link() {
         Link::Key { scope, key } => {
-            known.push((key, Value::named("key")));
+            if let Source::One(key) = key {
+                known.push((key, Value::named("key")));
+            }
             if let Some(Source::One(scope)) = scope {
                 known.push((scope, Value::named("scope")));
             }
         }
-        Link::Shared { role: "id", column } => {
+        Link::Shared {
+            role: "id",
+            value: Source::One(column),
+        } => {
             let id = schema
                 .table(Relation::IdempotencyKeys)
                 .and_then(|keys| keys.column("id"));
@@ -217,23 +268,46 @@ fn with_mapped_columns(schema: &Schema, mut row: Row) -> Row {
     row
 }
 
-/// What a step does to an operation, as far as a plan shows it; `None` when the step is left to the service.
-pub(crate) fn effects(schema: &Schema, step: Step) -> Option<Effects> {
-    let all = statements(schema, step);
-    let with = |target: Target| all.iter().find(|statement| statement.target == target);
-    let record = with(Target::Update(Relation::IdempotencyKeys)).map(|statement| {
-        let column = schema
-            .table(Relation::IdempotencyKeys)
-            .and_then(|keys| keys.column("response_code"));
-        let code =
-            column.and_then(|column| statement.row.values.get(column)?.constant()?.parse().ok());
-        RecordWrite::Done { code }
-    });
-    (!all.is_empty()).then(|| Effects {
-        record: record.unwrap_or(RecordWrite::None),
-        inserts_payment: with(Target::InsertPayment).is_some(),
-        attempt_on: counting_relation(schema),
-        needs_order: with(Target::InsertPayment)
-            .is_some_and(|payment| payment.uses(|used| *used == Placeholder::Named("order"))),
-    })
+impl Schema {
+    /// Whether any step updates this relation.
+    pub(crate) fn updates(&self, relation: Relation) -> bool {
+        Step::VARIANTS
+            .iter()
+            .any(|step| self.update_of(*step, relation).is_some())
+    }
+
+    pub(crate) fn update_of(&self, step: Step, relation: Relation) -> Option<Statement> {
+        let mut all = statements(self, step).into_iter();
+        all.find(|statement| statement.target == Target::Update(relation))
+    }
+
+    /// The orders' status: the mapped one, or else the column of that name which `[finish]` sets to a constant.
+    pub(crate) fn order_status(&self) -> Option<Source> {
+        let mapped = self.table(Relation::Orders)?.source("status").cloned();
+        mapped.or_else(|| {
+            let steps = self.finish()?.steps.values();
+            let rows = steps.filter_map(|writes| writes.updates.get(&Relation::Orders));
+            let (column, _) = rows.flat_map(|row| &row.values).find(|(column, value)| {
+                let name = column.to_lowercase();
+                (name.ends_with("status") || name.ends_with("state"))
+                    && value.constant().is_some()
+                    && !self.column_type(Relation::Orders, column).is_empty()
+            })?;
+            Some(Source::One(column.clone()))
+        })
+    }
+
+    /// The status that a step gives the order, if it is a constant.
+    pub(crate) fn order_status_after(&self, step: Step) -> Option<String> {
+        let Source::One(column) = self.order_status()? else {
+            return None;
+        };
+        let row = self
+            .finish()?
+            .steps
+            .get(&step)?
+            .updates
+            .get(&Relation::Orders)?;
+        row.values.get(&column)?.constant().map(str::to_owned)
+    }
 }

@@ -1,12 +1,9 @@
-//! The values of `[finish]`: constants, texts with placeholders, and JSON documents of both.
+//! The values of `[finish]`: constants, texts with placeholders, expressions, and JSON documents of them.
 
 use std::collections::BTreeMap;
 use std::str::FromStr;
 
-use crate::sql::literal;
-
-/// The variable of the generated function that holds the value of every placeholder, as `jsonb`.
-pub(super) const VALUES: &str = "unstuck_values";
+use super::Expression;
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Value {
@@ -15,6 +12,9 @@ pub enum Value {
     Scalar(String),
     List(Vec<Value>),
     Object(BTreeMap<String, Value>),
+    Sql(Expression),
+    /// The column's old value plus one. Only a mapped version column has it.
+    Increment,
 }
 
 #[derive(Debug, Clone, PartialEq, Eq)]
@@ -23,7 +23,7 @@ pub enum Piece<P> {
     Placeholder(P),
 }
 
-#[derive(Debug, Clone, PartialEq, Eq)]
+#[derive(Debug, Clone, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Placeholder {
     /// One of `NAMES`.
     Named(&'static str),
@@ -54,9 +54,6 @@ const NAMES: &[&str] = &[
     "uuid",
     "null",
 ];
-
-/// The placeholders that hold an instant. `locked_at` is ours alone: the time that makes a lock end at `until`.
-const INSTANTS: &[&str] = &["now", "until", "locked_at"];
 
 /// Splits a text at its placeholders. `{{` and `}}` stand for braces.
 ///
@@ -111,23 +108,6 @@ impl FromStr for Placeholder {
     }
 }
 
-impl Placeholder {
-    /// Its value as `jsonb`.
-    fn json(&self) -> String {
-        match self {
-            Self::Named("uuid") => "to_jsonb(gen_random_uuid())".to_owned(),
-            Self::Named("null") => "'null'::jsonb".to_owned(),
-            Self::Named(name) => format!("({VALUES} -> '{name}')"),
-            Self::Record(column) => format!("({VALUES} -> 'record' -> {})", literal(column)),
-            Self::Payment(column) => format!("({VALUES} -> 'payment_row' -> {})", literal(column)),
-        }
-    }
-
-    fn text(&self) -> String {
-        format!("({} #>> '{{}}')", self.json())
-    }
-}
-
 impl Value {
     /// A text in which placeholders may stand.
     ///
@@ -154,7 +134,7 @@ impl Value {
                 [Piece::Literal(text)] => Some(text),
                 _ => None,
             },
-            Self::List(_) | Self::Object(_) => None,
+            Self::List(_) | Self::Object(_) | Self::Sql(_) | Self::Increment => None,
         }
     }
 
@@ -168,69 +148,35 @@ impl Value {
                 });
                 placeholders.collect()
             }
-            Self::Scalar(_) => Vec::new(),
+            Self::Sql(expression) => expression.placeholders().collect(),
+            Self::Scalar(_) | Self::Increment => Vec::new(),
             Self::List(items) => items.iter().flat_map(Self::placeholders).collect(),
             Self::Object(fields) => fields.values().flat_map(Self::placeholders).collect(),
         }
     }
 
-    /// The value for a column, as text that the column's type reads. `zone` is that of a timestamp without one.
-    pub(super) fn for_column(&self, type_name: &str, zone: &str) -> String {
-        if let Some(constant) = self.constant() {
-            return literal(constant);
-        }
-        let Self::Text(pieces) = self else {
-            return format!("{}::text", self.json());
-        };
-        match pieces.as_slice() {
-            [Piece::Placeholder(instant @ Placeholder::Named(name))]
-                if INSTANTS.contains(name) && ["timestamp", "date"].contains(&type_name) =>
-            {
-                format!(
-                    "({}::timestamptz AT TIME ZONE {zone})::text",
-                    instant.text()
-                )
-            }
-            [Piece::Placeholder(Placeholder::Named("null"))] => "NULL".to_owned(),
-            [Piece::Placeholder(only)] if ["json", "jsonb"].contains(&type_name) => {
-                format!("{}::text", only.json())
-            }
-            [Piece::Placeholder(only)] => only.text(),
-            several => joined(several),
-        }
-    }
-
-    /// The value inside a document. A placeholder that stands alone keeps its type, so an amount is a number.
-    fn json(&self) -> String {
+    /// Every expression in it, at any depth.
+    pub(super) fn expressions(&self) -> Vec<&Expression> {
         match self {
-            Self::Scalar(text) => format!("{}::jsonb", literal(text)),
-            Self::Text(pieces) => match pieces.as_slice() {
-                [Piece::Placeholder(only)] => only.json(),
-                several => format!("to_jsonb({})", joined(several)),
-            },
-            Self::List(items) => format!(
-                "jsonb_build_array({})",
-                items.iter().map(Self::json).collect::<Vec<_>>().join(", ")
-            ),
-            Self::Object(fields) => {
-                let fields = fields
-                    .iter()
-                    .map(|(name, value)| format!("{}, {}", literal(name), value.json()));
-                format!(
-                    "jsonb_build_object({})",
-                    fields.collect::<Vec<_>>().join(", ")
-                )
-            }
+            Self::Sql(expression) => vec![expression],
+            Self::Text(_) | Self::Scalar(_) | Self::Increment => Vec::new(),
+            Self::List(items) => items.iter().flat_map(Self::expressions).collect(),
+            Self::Object(fields) => fields.values().flat_map(Self::expressions).collect(),
         }
     }
-}
 
-fn joined(pieces: &[Piece<Placeholder>]) -> String {
-    let parts = pieces.iter().map(|piece| match piece {
-        Piece::Literal(text) => format!(", {}", literal(text)),
-        Piece::Placeholder(placeholder) => format!(", {}", placeholder.text()),
-    });
-    format!("concat(''::text{})", parts.collect::<String>())
+    /// The keys that lead to a field of a document whose whole value is this placeholder.
+    pub(super) fn path_to(&self, name: &'static str) -> Option<Vec<&str>> {
+        let Self::Object(fields) = self else {
+            return None;
+        };
+        fields.iter().find_map(|(key, field)| {
+            let inner = (*field == Self::named(name)).then(Vec::new);
+            let mut path = inner.or_else(|| field.path_to(name))?;
+            path.insert(0, key);
+            Some(path)
+        })
+    }
 }
 
 #[cfg(test)]

@@ -4,13 +4,16 @@ use std::collections::BTreeSet;
 use std::sync::{Mutex, PoisonError};
 
 use crate::finish::{self, Step};
+use crate::install::Generated;
 use crate::profile::{Installed, Profile, Proof, WriteTerms};
 use crate::template::Templates;
 use crate::vet::tables_read_by;
-use crate::{Relation, Schema, Source, Table};
+use crate::{Mapping, Relation, Schema, Source, Table};
 use monitor::snapshot::Signal;
+use payments::application::Application;
+use payments::live::KeyFormat;
 use payments::rule::ORDER_RULES;
-use payments::terms::{DirectWrites, Orders};
+use payments::terms::{DirectWrites, MappingVersion, Orders};
 use payments::time::Seconds;
 use triage::case::OrderPaid;
 
@@ -87,7 +90,17 @@ fn write(schema: &Schema, installed: Installed) -> Profile {
     profile.terms = write_terms(schema);
     profile.direct_writes = direct_writes(schema);
     profile.application = finish::application(&schema.mapping).cloned();
+    profile.version = (installed == Installed::Current).then(|| version(schema));
     profile
+}
+
+fn version(schema: &Schema) -> MappingVersion {
+    let roles = Mapping::identity(Some(&schema.mapping), KeyFormat::V2);
+    let step = finish::application(&schema.mapping).map(Application::identity);
+    MappingVersion {
+        installed: Generated::new(schema).mark().to_owned(),
+        settings: guard::plan::hash_of(&[&roles, &step.unwrap_or_default()]).to_string(),
+    }
 }
 
 /// Whether `[finish]` would be accepted: records and payments must be ordinary tables on one server, and the application

@@ -47,6 +47,8 @@ pub enum CommandEnd {
     NotStarted(String),
     /// It was killed at its time limit, and may have done its work.
     TimedOut(Seconds),
+    /// It was killed because unstuck was asked to stop, and may have done its work.
+    Interrupted,
 }
 
 impl CommandTemplate {
@@ -93,7 +95,7 @@ impl CommandEnd {
         match self {
             Self::Succeeded => "done",
             Self::Failed { .. } | Self::NotStarted(_) => "failed",
-            Self::TimedOut(_) => "timed out",
+            Self::TimedOut(_) | Self::Interrupted => "timed out",
         }
     }
 }
@@ -107,6 +109,9 @@ impl fmt::Display for CommandEnd {
                 last_line.iter().try_for_each(|line| write!(f, ": {line}"))
             }
             Self::NotStarted(why) => write!(f, "the command could not be started: {why}"),
+            Self::Interrupted => f.write_str(
+                "the command was killed when unstuck was interrupted, and may have done its work",
+            ),
             Self::TimedOut(limit) => write!(
                 f,
                 "the command was killed after {}, and may have done its work",

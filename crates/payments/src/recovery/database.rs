@@ -73,7 +73,7 @@ impl Case<'_> {
             .payment_status
             .as_ref()
             .map_or_else(|| "not known".to_owned(), ToString::to_string);
-        let at = time::clock(at);
+        let at = time::dated(at, self.now);
         Some(format!(
             "Our database says {status}, but at {at} the provider reported that {name} \
              ({money}) is {message}."
@@ -110,7 +110,7 @@ impl Case<'_> {
             self.now,
         ) {
             NotFound::Proven { latest, .. } => {
-                let at = time::clock(latest.started_at);
+                let at = time::dated(latest.started_at, self.now);
                 Some(format!(
                     "Our database says SUCCEEDED, but two look-ups, the last at {at}, found \
                      no charge."

@@ -434,7 +434,7 @@ impl Found<'_> {
             let why = format!(
                 "{name} was declined. If a later attempt succeeded, the provider may not show \
                  that charge until {}.",
-                time::clock(settled)
+                time::dated(settled, self.case.now)
             );
             return Decision::wait(13, why, settled.max(self.soon()));
         }
@@ -457,7 +457,9 @@ impl Found<'_> {
                 ..
             })
         );
-        if let Some(refusal) = self.lacks_rows(declined, needs_order) {
+        if !self.case.detail.terms.fails_without_payment()
+            && let Some(refusal) = self.lacks_rows(declined, needs_order)
+        {
             return refusal;
         }
         let reason = declined.raw.clone();

@@ -62,7 +62,7 @@ pub fn not_found<'e>(
         .find_map(|one| Some((one, one.charges().first()?)))
     {
         let (at, name, class) = (
-            time::clock(seen.started_at),
+            time::dated(seen.started_at, now),
             &charge.provider_ref,
             charge.class,
         );

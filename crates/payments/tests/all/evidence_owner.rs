@@ -163,3 +163,33 @@ fn what_we_do_not_know_of_ourselves_makes_nothing_foreign() {
         ChargeOwner::ThisPayment
     );
 }
+
+#[test]
+fn a_record_that_was_never_sent_is_not_escalated_for_the_charge_of_another_record() {
+    use payments::evidence::{FoundBy, LookupOutcome};
+    use payments::ids::{ProviderKey, RecordId};
+    use payments::samples;
+
+    let listed = |key: &str| {
+        let mut charge = samples::hit("ch_9", payments::evidence::Class::Succeeded);
+        (charge.order, charge.reference) = (None, None);
+        charge.provider_key = Some(ProviderKey::new(key));
+        charge.details.found_by = FoundBy::AmountAndTime;
+        samples::found(1, vec![charge])
+    };
+    let mut detail = samples::stuck();
+    detail.terms.key_owners.push(payments::terms::KeyOwner {
+        provider_key: ProviderKey::new("theirs"),
+        id: RecordId::new("shop-eu", "other"),
+        order: None,
+    });
+    for (key, is_dropped) in [("theirs", true), ("nobody's", false)] {
+        let mut evidence = listed(key);
+        evidence.drop_charges_of_other_records(&detail);
+        assert_eq!(
+            matches!(evidence.outcome, LookupOutcome::NotFound { .. }),
+            is_dropped,
+            "{key}"
+        );
+    }
+}

@@ -13,6 +13,8 @@
 //!
 //! All of this is checked on a schema with an attempt counter. `without_attempt.rs` checks the two other fences of `fence.rs`.
 //!
+//! `order.rs` checks what a resume does with the order and with the record's expiry.
+//!
 //! Approval is left out: it only forbids more.
 
 #![cfg(test)]
@@ -22,6 +24,7 @@ mod decide;
 mod explore;
 mod fence;
 mod labels;
+mod order;
 mod protocol;
 mod state;
 mod without_attempt;

@@ -16,6 +16,9 @@ use payments::ids::LogId;
 use pgconnect::Pooling;
 use pgconnect::Session;
 
+/// The functions take their locks and then read again, which only READ COMMITTED allows.
+pub(crate) const BEGIN_WRITING: &str = "BEGIN ISOLATION LEVEL READ COMMITTED READ WRITE";
+
 /// A batch of calls may take this many times as long as one call.
 const BATCH_PATIENCE: u32 = 4;
 
@@ -24,6 +27,13 @@ pub(crate) enum CallOutcome {
     Done,
     Refused,
     Conflict,
+}
+
+/// Whether a call is sent between BEGIN and COMMIT, which costs two more round trips.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+enum Transaction {
+    Implicit,
+    Explicit,
 }
 
 #[derive(Debug)]
@@ -59,7 +69,15 @@ pub(crate) async fn call(
     order: Value,
 ) -> Result<Answered, Failed> {
     let checked = statement(store, function).await?;
-    let sending = send(&mut line.connection, &checked, order, line.pooling);
+    let has_usual_defaults = store
+        .known()
+        .is_some_and(|(_, bound)| bound.has_usual_transactions());
+    let transaction = if line.pooling == Pooling::Session && has_usual_defaults {
+        Transaction::Implicit
+    } else {
+        Transaction::Explicit
+    };
+    let sending = send(&mut line.connection, &checked, order, transaction);
     let rows = tokio::time::timeout(store.options.act_within, sending)
         .await
         .map_err(|_| late(function))??;
@@ -94,7 +112,7 @@ fn answer_in(function: &str, rows: &[PgRow]) -> Result<Answered, Failed> {
 }
 
 /// Makes several calls in one round trip, each in its own transaction, and returns their responses
-/// in the same order. After a call that fails, the others are not made.
+/// in the same order. A call that fails spares the others, unless the connection was lost.
 pub(crate) async fn call_many(
     store: &PgStore,
     line: &mut Session,
@@ -106,14 +124,25 @@ pub(crate) async fn call_many(
     if count == 1 || line.pooling == Pooling::Transaction {
         for (function, order) in calls {
             let answer = call(store, line, &function, order).await;
-            let has_failed = answer.is_err();
+            let is_lost = matches!(answer, Err(Failed::Lost(_)));
             answers.push(answer);
-            if has_failed {
+            if is_lost {
                 break;
             }
         }
-    } else if count > 0 {
-        answers = send_together(store, line, &calls).await;
+    } else {
+        // The server stops at the first error of a message, so the calls after it are sent again.
+        while let Some(rest) = calls.get(answers.len()..).filter(|rest| !rest.is_empty()) {
+            let some = send_together(store, line, rest).await;
+            let goes_on = matches!(
+                some.last(),
+                Some(Err(Failed::Nothing(_) | Failed::Conflict(_)))
+            );
+            answers.extend(some);
+            if !goes_on {
+                break;
+            }
+        }
     }
     let not_sent = || {
         Err(Failed::Nothing(
@@ -141,7 +170,7 @@ async fn send_together(
             Ok(checked) => checked,
             Err(failed) => return for_all(&failed),
         };
-        batch.push("BEGIN");
+        batch.push(BEGIN_WRITING);
         batch.push(
             &checked
                 .sql()
@@ -180,14 +209,14 @@ async fn send(
     connection: &mut PgConnection,
     checked: &Checked,
     order: Value,
-    pooling: Pooling,
+    transaction: Transaction,
 ) -> Result<Vec<PgRow>, Failed> {
     let not_sent = |error| Failed::Nothing(reported(&error, checked.file()));
     let sent = |error| failure(&error, checked.file());
-    match pooling {
+    match transaction {
         // Prepared first: a failure up to here is certain to have changed nothing. Then one message, one
         // implicit transaction; reading to the end of it means its commit was confirmed.
-        Pooling::Session => {
+        Transaction::Implicit => {
             let preparing = step(
                 "prepare",
                 checked.file(),
@@ -199,9 +228,10 @@ async fn send(
                 .await
                 .map_err(sent)
         }
-        // A pooler may change the server between two messages, unless a transaction holds it.
-        Pooling::Transaction => {
-            step("begin", checked.file(), connection.execute("BEGIN"))
+        // A pooler may change the server between two messages, unless a transaction holds it. The
+        // database may also have another default isolation.
+        Transaction::Explicit => {
+            step("begin", checked.file(), connection.execute(BEGIN_WRITING))
                 .await
                 .map_err(not_sent)?;
             let query = sqlx::query(vouched(checked)).persistent(false).bind(order);

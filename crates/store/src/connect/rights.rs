@@ -2,6 +2,7 @@
 //! there are any.
 
 use super::Asking;
+use guard::server::revoke_from_public;
 use mapping::named_query::NamedQuery;
 use payments::answer::Answer;
 use payments::environment::{Environment, EnvironmentKind};
@@ -49,10 +50,18 @@ pub(super) fn too_many(
                 0 => String::new(),
                 more => format!(" and {more} more"),
             };
+            let revokes: Vec<String> = value
+                .iter()
+                .filter_map(|right| revoke_from_public(right))
+                .collect();
+            let fix = if revokes.len() == value.len() {
+                format!("Have an administrator run: {}", revokes.join("; "))
+            } else {
+                format!("Connect as a user that is only a member of {operator_role}.")
+            };
             Some(format!(
                 "This role has more privileges than SELECT and EXECUTE: {named}{more}. It \
-                 cannot make changes in production. Connect as a user that is only a member \
-                 of {operator_role}."
+                 cannot make changes in production. {fix}"
             ))
         }
         Answer::NotKnown { why } | Answer::Off { why } => Some(format!(

@@ -3,7 +3,7 @@
 //!
 //! They are checked in every poll, because each can change while a connection is open.
 
-use std::sync::Mutex;
+use std::sync::{LazyLock, Mutex};
 
 use super::SharedState;
 use crate::connect::{Asking, Bound};
@@ -11,6 +11,7 @@ use crate::locked;
 use crate::reading::{Fit, Given, Request, only};
 use crate::rows;
 use mapping::named_query::NamedQuery;
+use mapping::readiness;
 use monitor::snapshot::DataWarning;
 use monitor::store_error::StoreError;
 use payments::time::{Instant, Seconds, age, clock, format_duration};
@@ -29,13 +30,15 @@ const COUNTED_BACK: Seconds = Seconds(60);
 
 /// `replayed_at` stands still while nothing is written, so it tells of a delay only when more was received than
 /// replayed, or when nothing is received at all. Everybody sees the row of a running WAL receiver.
-const SERVER: &str = "SELECT pg_catalog.now() AS now, pg_catalog.pg_is_in_recovery() AS standby, \
-    pg_catalog.pg_last_xact_replay_timestamp() AS replayed_at, \
-    coalesce(pg_catalog.pg_last_wal_replay_lsn() >= pg_catalog.pg_last_wal_receive_lsn(), false) \
-        AND EXISTS (SELECT 1 FROM pg_catalog.pg_stat_wal_receiver) AS up_to_date, \
-    (SELECT pg_catalog.string_agg(n.name, ', ' ORDER BY n.name) FROM pg_catalog.unnest($1) AS n (name) \
-        JOIN pg_catalog.pg_class c ON c.oid = pg_catalog.to_regclass(n.name) \
-        WHERE c.relkind IN ('r', 'p') AND pg_catalog.row_security_active(c.oid)) AS hidden";
+static SERVER: LazyLock<String> = LazyLock::new(|| {
+    format!(
+        "SELECT pg_catalog.now() AS now, pg_catalog.pg_is_in_recovery() AS standby, \
+         pg_catalog.pg_last_xact_replay_timestamp() AS replayed_at, \
+         coalesce(pg_catalog.pg_last_wal_replay_lsn() >= pg_catalog.pg_last_wal_receive_lsn(), false) \
+         AND EXISTS (SELECT 1 FROM pg_catalog.pg_stat_wal_receiver) AS up_to_date, ({}) AS hidden",
+        readiness::hidden_tables("$1", "'{}'")
+    )
+});
 
 /// The server's state as of the last poll.
 #[derive(Default, Clone)]
@@ -95,7 +98,7 @@ rows! { Look { now, standby, up_to_date, replayed_at, hidden } }
 
 /// Returns the request for the server's state.
 pub(crate) fn request(bound: &Bound) -> Request {
-    Request::own(SERVER, &[Given::Texts(bound.profile.tables.clone())])
+    Request::own(&SERVER, &[Given::Texts(bound.profile.tables.clone())])
 }
 
 /// Queries the server's state. A failure of that query is a data warning too.
@@ -248,8 +251,8 @@ impl Server {
                 format!(
                     "All counts are NOT KNOWN: row security hides rows of {tables} from this role."
                 ),
-                "Connect as a role that can see every row, through BYPASSRLS or a row \
-                 security policy.",
+                "For each of these tables, have an administrator run: CREATE POLICY unstuck ON name TO \
+                 unstuck_reader, unstuck_books USING (true)",
             );
         }
         found

@@ -12,7 +12,7 @@ use payments::ids::RecordId;
 use payments::record::{Record, RecordStatus, RecoveryPoint};
 use payments::text::safe_value;
 use payments::time::Now;
-use payments::time::clock;
+use payments::time::{clock, dated};
 use triage::verdict::Next;
 use triage::verdict::Triage;
 
@@ -94,10 +94,9 @@ pub fn links<'w>(world: &'w World, id: &'w RecordId) -> impl Iterator<Item = (&'
 }
 
 fn last_error(world: &World, id: &RecordId) -> String {
-    let Some(timeline) = world
-        .records
-        .get(id)
-        .and_then(|facts| facts.timeline.value())
+    let facts = world.records.get(id);
+    let Some((timeline, read_at)) =
+        facts.and_then(|facts| Some((facts.timeline.value()?, facts.at)))
     else {
         return "not known".into();
     };
@@ -106,7 +105,7 @@ fn last_error(world: &World, id: &RecordId) -> String {
         .rfind(|entry| entry.lane != "operator" && entry.is_error());
     last.map_or_else(
         || "none stored".into(),
-        |entry| format!("{} at {}", entry.what, clock(entry.at)),
+        |entry| format!("{} at {}", entry.what, dated(entry.at, read_at)),
     )
 }
 
@@ -123,7 +122,9 @@ fn next_try(world: &World, now: Now) -> String {
             .and_then(|recoverer| recoverer.next_at),
     ) {
         (Some(_), _) => "none, the recoverer is off".into(),
-        (None, Some(at)) if at < world.db_now(now) => format!("was due at {}", clock(at)),
+        (None, Some(at)) if at < world.db_now(now) => {
+            format!("was due at {}", dated(at, world.db_now(now)))
+        }
         (None, next) => next.map_or_else(|| "not known".into(), clock),
     }
 }

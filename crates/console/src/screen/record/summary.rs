@@ -13,7 +13,7 @@ use payments::recovery::Step;
 use payments::rule::Breach;
 use payments::terms::{HoldKind, PaymentRow};
 use payments::text::wide::{Keep, cut};
-use payments::time::{Instant, Now, age, clock, format_duration, until};
+use payments::time::{Instant, Now, age, clock, dated, format_duration, until};
 
 const REPLAYED: &str = "Retries receive the stored response.";
 const NOT_BY_HAND: &str = "Do not charge again by hand.";
@@ -575,7 +575,7 @@ pub fn lease(record: &Record, at: payments::time::Instant) -> String {
         .map_or_else(|| "nobody".to_owned(), ToString::to_string);
     match record.lease.until {
         None => format!("{holder}, expiry not known"),
-        Some(until) if until > at => format!("{holder}, until {}", clock(until)),
+        Some(until) if until > at => format!("{holder}, until {}", dated(until, at)),
         Some(until) => format!("{holder}, expired {} ago", format_duration(age(until, at))),
     }
 }

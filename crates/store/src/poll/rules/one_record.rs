@@ -4,10 +4,11 @@ use monitor::store_error::StoreError;
 use payments::record::Record;
 use payments::rule::{Breach, ORDER_RULES, Rule};
 use payments::time::{Instant, Seconds};
+use serde_json::json;
 
-use super::{Stretch, request, unanswerable};
+use super::unanswerable;
 use crate::postgres::PgStore;
-use crate::reading::{Ahead, Reading, Request, Then};
+use crate::reading::{Ahead, Given, Reading, Request, Then};
 
 /// The rows of one operation are written within about this time of each other.
 const MARGIN: Seconds = Seconds(2);
@@ -22,6 +23,12 @@ impl PgStore {
     ) -> Result<Vec<(Rule, Vec<Breach>)>, StoreError> {
         let bound = self.bound().await?;
         let policy = &self.options.policy.rules;
+        // A rule may leave out old rows whose events can have been pruned. These rows were just finished.
+        let mut values = json!(policy);
+        if let Some(values) = values.as_object_mut() {
+            values.insert("just_finished".to_owned(), json!(true));
+        }
+        let values = Given::json(&values);
         let mut checks: Vec<(&Rule, Vec<Request>)> = Vec::new();
         for file in bound
             .profile
@@ -32,11 +39,12 @@ impl PgStore {
             .filter(|file| !ORDER_RULES.contains(&file.rule.id.as_str()))
         {
             let around = |at: &Instant| {
-                let stretch = Stretch {
-                    since: MARGIN.before(*at),
-                    until: MARGIN.after(*at),
-                };
-                request(file, stretch, policy)
+                let given = [
+                    Given::At(MARGIN.before(*at)),
+                    Given::At(MARGIN.after(*at)),
+                    values.clone(),
+                ];
+                Request::rows(&file.checked, &given)
             };
             let mut requests: Vec<Request> = times.iter().map(around).collect();
             requests.dedup();

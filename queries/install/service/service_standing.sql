@@ -1,0 +1,18 @@
+-- What decides whether an operation's customer is served: the state of its order, and whether its record would be replayed.
+-- $1 unstuck.target.
+-- roles: not distributed
+WITH its AS MATERIALIZED (
+  SELECT ($1).scope AS scope, ($1).key AS key, ($1).order_id AS order_id
+),
+{order_standing}
+SELECT jsonb_build_object(
+  'order_standing', o.standing, 'order_status', o.status, 'order_version', o.version, 'order_must_be_paid', o.must_be_paid,
+  'order_is_written', {has orders.written}, 'order_has_other_payment', o.has_other_payment,
+  'order_ignores_case', {has payments.caseless_order or idempotency_keys.caseless_order},
+  'expires_at', CASE WHEN k.is_done THEN k.expires_at END,
+  'lacks_response', k.is_done AND (({has idempotency_keys.response_code} AND k.response_code IS NULL)
+    OR (k.lacks_body AND k.response_code IS DISTINCT FROM 204)))
+FROM its i
+LEFT JOIN order_standing o ON true
+LEFT JOIN idempotency_keys k ON {idempotency_keys k of i.scope, i.key}
+LIMIT 1
