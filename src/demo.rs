@@ -24,8 +24,9 @@ use console::world::{Acting, SecondOperator, Setup};
 use demo::incident::Incident;
 use demo::provider::{Keys, ProviderFeatures};
 use demo::world::{self, SecondOperator as SecondOperatorFile, World, WorldOptions};
+use engine::account::{self, Account};
 use engine::clock;
-use engine::live::{self, Cadence, Persistence, Reconciler};
+use engine::live::{Cadence, Reconciler};
 use engine::observer::Observer;
 use engine::sources::Sources;
 use monitor::alarm;
@@ -249,20 +250,15 @@ impl Seat {
         let provider = Arc::new(provider);
         let store = Arc::new(PgStore::new(store));
         let mut sources = Sources::default();
-        if provider.lists_by_time() {
-            let reconciler = Reconciler::new(live::Setup {
-                provider: Arc::clone(&provider),
-                other_providers: Vec::new(),
-                policy: setup.context.policy.clone(),
-                databases: vec![(world::ENVIRONMENT.to_owned(), Arc::clone(&store))],
-                persistence: Persistence::Memory,
-                cadence: Cadence::Continuous,
-            });
+        let in_memory = account::Setup::in_memory(provider, world::ENVIRONMENT, Arc::clone(&store));
+        let account = Account::new(in_memory);
+        if account.provider().lists_by_time() {
+            let reconciler = Reconciler::new(Arc::clone(&account), Cadence::Continuous);
             sources.live.subscriptions = reconciler.start();
         }
         Ok(Console {
             setup,
-            providers: vec![provider],
+            providers: vec![account],
             observer: Observer::new(store, sources),
         })
     }

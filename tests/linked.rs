@@ -7,7 +7,8 @@ mod ownership;
 
 use std::sync::Arc;
 
-use engine::ask_provider::ask_provider;
+use engine::account::{Account, Setup};
+use engine::ask_provider::{Basis, ask_provider};
 use payments::evidence::{Absence, Evidence, LookupOutcome};
 use payments::ids::{Operator, RecordId};
 use payments::query::Query;
@@ -57,7 +58,7 @@ const MAPPING: &str = r#"
 struct Shop {
     ground: Ground,
     stripe: Stripe,
-    store: PgStore,
+    store: Arc<PgStore>,
 }
 
 impl Shop {
@@ -69,7 +70,7 @@ impl Shop {
         Self {
             ground,
             stripe: Stripe::start().await,
-            store: PgStore::new(options),
+            store: Arc::new(PgStore::new(options)),
         }
     }
 
@@ -110,14 +111,15 @@ impl Shop {
 
     /// Looks a payment up, with a provider that has learned nothing yet.
     async fn look_up(&self, number: i32) -> Evidence {
-        self.look_up_at(&self.provider(), number).await
+        self.look_up_at(&Arc::new(self.provider()), number).await
     }
 
-    async fn look_up_at(&self, provider: &HttpProvider, number: i32) -> Evidence {
+    async fn look_up_at(&self, provider: &Arc<HttpProvider>, number: i32) -> Evidence {
         let id = RecordId::new("payment", number.to_string());
         let facts = self.store.record_facts(&id).await.unwrap().unwrap();
         let query = Query::about(&facts.detail, Operator::new("kim"));
-        ask_provider(&self.store, provider, &[query])
+        let setup = Setup::in_memory(Arc::clone(provider), "shop", Arc::clone(&self.store));
+        ask_provider(&self.store, &Account::new(setup), &[query], Basis::Fresh)
             .await
             .remove(0)
     }

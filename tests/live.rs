@@ -10,8 +10,9 @@ mod saved_state;
 
 use std::sync::Arc;
 
+use engine::account::{Account, Setup};
 use engine::clock;
-use engine::live::{Cadence, Persistence, Reconciler, Setup};
+use engine::live::{Cadence, Persistence, Reconciler};
 use payments::live::{Status, Summary};
 use payments::policy::Policy;
 use payments::time::Seconds;
@@ -132,7 +133,11 @@ fn order_intent(name: &str, status: &str, order: Option<u32>, ago: i64) -> Value
 }
 
 fn reconciler(stripe: &Stripe, databases: Vec<(String, Arc<PgStore>)>) -> Reconciler {
-    Reconciler::new(setup(stripe, databases))
+    once(setup(stripe, databases))
+}
+
+fn once(setup: Setup) -> Reconciler {
+    Reconciler::new(Account::new(setup), Cadence::Once)
 }
 
 fn setup(stripe: &Stripe, databases: Vec<(String, Arc<PgStore>)>) -> Setup {
@@ -142,7 +147,7 @@ fn setup(stripe: &Stripe, databases: Vec<(String, Arc<PgStore>)>) -> Setup {
         policy: Policy::default(),
         databases,
         persistence: Persistence::Memory,
-        cadence: Cadence::Once,
+        unselected_databases: Vec::new(),
     }
 }
 

@@ -67,6 +67,8 @@ mod service_retry;
 #[cfg(test)]
 mod shell;
 #[cfg(test)]
+mod simulator;
+#[cfg(test)]
 #[expect(dead_code, reason = "the other tier uses the rest")]
 mod support;
 #[cfg(test)]

@@ -6,5 +6,6 @@ mod support;
 
 #[cfg(test)]
 mod release {
+    mod simulator;
     mod soak;
 }

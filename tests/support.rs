@@ -27,6 +27,7 @@ pub mod scene;
 pub mod seat;
 pub mod second;
 pub mod settled;
+pub mod simulator;
 pub mod source;
 pub mod store;
 pub mod stripe;

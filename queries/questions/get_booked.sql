@@ -2,7 +2,8 @@
 -- of their orders.
 -- $1 jsonb: the charges, [{"n": 0, "refs": ["ch_1"], "payment": "…", "order": "…", "is_refunded": false}]; $2 bigint: the row limit.
 -- `tie` is the strongest id that links the row to the charge. Our refunds are read only for charges
--- that the provider has refunded.
+-- that the provider has refunded. The values of `placement` are those of `Placement` in
+-- crates/payments/src/live/rows.rs.
 -- roles: payments.succeeded
 WITH asked AS (
   SELECT (c.charge ->> 'n')::bigint AS n, c.charge ->> 'payment' AS payment_id, c.charge ->> 'order' AS order_id, c.charge -> 'refs' AS refs,
@@ -45,6 +46,20 @@ recorded AS MATERIALIZED (
 SELECT h.n AS nth,
   CASE h.strength WHEN 4 THEN 'stored' WHEN 3 THEN 'payment_and_order' WHEN 2 THEN 'payment' WHEN 1 THEN 'order' ELSE 'sibling' END AS tie,
   CASE WHEN r.payment_id IS NULL THEN 0 ELSE coalesce(r.amount, p.amount, 0) END::bigint AS recorded_refunds,
+  CASE
+    WHEN NOT p.is_unfinished THEN 'none'
+-- if orders.status, payments.order_id, not distributed
+    WHEN EXISTS (
+      SELECT 1 FROM orders o
+      WHERE o.id_raw = {p.order_id as orders.id} AND o.is_paid IS NOT TRUE AND o.status ~* 'cart|basket|checkout|draft|cancel|void|expired'
+    ) THEN 'none'
+-- end
+    WHEN p.status_word ~* '^(pre.?auth(ori[sz]ed)?|authori[sz]ed|(requires|awaiting|pending).?capture|uncaptured|held)$' THEN 'hold_recorded'
+-- if orders.paid, payments.order_id, not distributed
+    WHEN EXISTS (SELECT 1 FROM orders o WHERE o.id_raw = {p.order_id as orders.id} AND o.is_paid) THEN 'order_placed'
+-- end
+    ELSE 'none'
+  END AS placement,
 {compared_columns}
 FROM hits h
 JOIN payments p ON p.id_raw = h.id_raw

@@ -1,10 +1,10 @@
 -- The newest paid payments of a provider, which calibration looks up.
--- $1 text: the provider; $2 bigint: the row limit.
+-- $1 text: the provider; $2 bigint: the row limit; $3 bigint: their least age in seconds.
 WITH paid AS MATERIALIZED (
   SELECT p.scope, p.key, p.id, p.reference, p.order_id, p.provider_key, p.provider_ref, p.provider_account, p.amount, p.currency,
     p.created_at, p.changed_at
   FROM payments p
-  WHERE p.is_succeeded AND {p.provider may be $1}
+  WHERE p.is_succeeded AND {p.provider may be $1} AND ($3::bigint = 0 OR p.created_at_raw <= {$3 seconds before payments.created_at})
   ORDER BY p.created_at_raw DESC
   LIMIT $2::bigint
 ),
@@ -29,6 +29,7 @@ UNION ALL
   k.created_at, k.changed_at
 FROM idempotency_keys k
 WHERE k.is_done AND k.provider_ref IS NOT NULL AND {k.provider may be $1}
+  AND ($3::bigint = 0 OR k.created_at_raw <= {$3 seconds before idempotency_keys.created_at})
 ORDER BY k.created_at_raw DESC
 LIMIT $2::bigint)
 -- end

@@ -9,8 +9,9 @@ use crate::shell::open::Console;
 use config::settings::{Settings, SettingsError};
 use console::world::lesson::Practice;
 use console::world::{SecondOperator, Setup};
+use engine::account::Account;
 use engine::changes::ChangeFeed;
-use engine::live::{self, Cadence, Persistence, Reconciler};
+use engine::live::{Cadence, Persistence, Reconciler};
 use engine::observer::Observer;
 use engine::responses::ResponseFeed;
 use engine::sources::Sources;
@@ -21,7 +22,7 @@ use payments::rates::Rates;
 use payments::time::Seconds;
 use pgconnect::Pooling;
 use pgconnect::Variable;
-use provider::{Adapter, HttpProvider, Limits, OpenError};
+use provider::{HttpProvider, Limits, OpenError};
 use store::options::{Lifetime, StoreOptions};
 use store::postgres::PgStore;
 
@@ -78,22 +79,23 @@ fn open_provider(
     Ok(provider.with_state_directory(state_directory(variable)))
 }
 
-/// Returns the usable providers, and an error message for each of the others.
-pub fn open_providers(
+/// Returns the usable provider accounts of one database, and an error message for each of the others.
+pub fn open_accounts(
     settings: &Settings,
+    store: &Arc<PgStore>,
     variable: Variable<'_>,
-) -> (Vec<Arc<HttpProvider>>, Vec<String>) {
-    let (open, failed): (Vec<_>, Vec<_>) = providers(settings, variable)
-        .into_iter()
-        .map(|(_, opened)| opened)
-        .partition(Result::is_ok);
-    (
-        open.into_iter().flatten().map(Arc::new).collect(),
-        failed
-            .into_iter()
-            .filter_map(|why| Some(why.err()?.to_string()))
-            .collect(),
-    )
+) -> (Vec<Arc<Account>>, Vec<String>) {
+    let (mut accounts, mut unusable) = (Vec::new(), Vec::new());
+    for (_, opened) in providers(settings, variable) {
+        let databases = vec![(settings.name().to_owned(), Arc::clone(store))];
+        match opened {
+            Ok(provider) => {
+                accounts.push(account(settings, Arc::new(provider), databases, variable));
+            }
+            Err(why) => unusable.push(why.to_string()),
+        }
+    }
+    (accounts, unusable)
 }
 
 /// Returns a console for each database, and the errors of unusable providers. Nothing has connected
@@ -121,6 +123,7 @@ pub fn consoles(
     };
     let named_store = |name: &String| Some((name.clone(), store_of(name)?));
     let mut opened = BTreeMap::new();
+    let mut accounts = BTreeMap::new();
     let mut compared = BTreeMap::new();
     let consoles = stores.iter().map(|(settings, store)| {
         let mut providers = Vec::new();
@@ -133,8 +136,7 @@ pub fn consoles(
             ..Sources::default()
         };
         for adapter in &settings.providers {
-            let open =
-                || open_provider(adapter, variable).map(Arc::new);
+            let open = || open_provider(adapter, variable).map(Arc::new);
             let left_out = |status| Summary::without_comparison(adapter.name.clone(), status);
             let provider = match opened.entry(adapter.name.clone()).or_insert_with(open) {
                 Ok(provider) => provider,
@@ -147,20 +149,28 @@ pub fn consoles(
                     continue;
                 }
             };
-            providers.push(Arc::clone(provider));
             let sharing = settings.sharing(&adapter.name);
-            let index = sharing.iter().position(|name| name == settings.name());
-            let databases: Option<Vec<_>> = sharing.iter().map(named_store).collect();
-            let why = match databases.zip(index) {
-                Some((databases, _)) if !provider.lists_by_time() && !databases.iter().all(|(_, store)| store.maps_paid_payments()) => {
-                    format!("{} cannot list its charges by time, and `succeeded` of payments is not mapped", adapter.name)
-                }
-                Some((databases, index)) => {
-                    let setup =
-                        live_setup(settings, adapter, provider, databases, cadence, variable);
+            let selected: Vec<_> = sharing.iter().filter_map(named_store).collect();
+            let index = selected
+                .iter()
+                .position(|(name, _)| name == settings.name());
+            let can_compare = provider.lists_by_time()
+                || selected.iter().all(|(_, store)| store.maps_paid_payments());
+            let is_complete = selected.len() == sharing.len();
+            let key = (adapter.name.clone(), sharing.clone());
+            let shared = accounts
+                .entry(key.clone())
+                .or_insert_with(|| account(settings, Arc::clone(provider), selected, variable));
+            providers.push(Arc::clone(shared));
+            let why = match index.filter(|_| is_complete) {
+                Some(_) if !can_compare => format!(
+                    "{} cannot list its charges by time, and `succeeded` of payments is not mapped",
+                    adapter.name
+                ),
+                Some(index) => {
                     let subscriptions = compared
-                        .entry((adapter.name.clone(), sharing))
-                        .or_insert_with(|| Reconciler::new(setup).start());
+                        .entry(key)
+                        .or_insert_with(|| Reconciler::new(Arc::clone(shared), cadence).start());
                     sources
                         .live
                         .subscriptions
@@ -212,24 +222,24 @@ pub fn consoles(
     )
 }
 
-fn live_setup(
+fn account(
     settings: &Settings,
-    adapter: &Adapter,
-    provider: &Arc<HttpProvider>,
+    provider: Arc<HttpProvider>,
     databases: Vec<(String, Arc<PgStore>)>,
-    cadence: Cadence,
     variable: Variable<'_>,
-) -> live::Setup {
+) -> Arc<Account> {
     let names = settings.providers.iter().map(|other| other.name.clone());
     let directory = state_directory(variable).map(|state| state.join("live"));
-    live::Setup {
-        provider: Arc::clone(provider),
-        other_providers: names.filter(|name| *name != adapter.name).collect(),
+    let mut unselected_databases = settings.sharing(provider.name());
+    unselected_databases.retain(|name| databases.iter().all(|(selected, _)| selected != name));
+    Account::new(engine::account::Setup {
+        other_providers: names.filter(|name| name != provider.name()).collect(),
+        provider,
         policy: settings.policy.clone(),
         databases,
+        unselected_databases,
         persistence: Persistence::Stored { directory },
-        cadence,
-    }
+    })
 }
 
 /// The directory `$XDG_STATE_HOME/unstuck`, by default under `~/.local/state`.

@@ -101,7 +101,7 @@ async fn open_session(
     out: &mut Out<'_>,
 ) -> Result<Session, Failure> {
     let store = Arc::new(connect::patient_store(settings)?);
-    let (providers, unusable) = connect::open_providers(settings, variable);
+    let (providers, unusable) = connect::open_accounts(settings, &store, variable);
     let session = Session::connect(store, providers, settings.context()).await;
     let session = session.map_err(Failure::no_answer)?;
     for why in unusable {

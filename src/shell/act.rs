@@ -13,6 +13,7 @@ use super::group::{GroupRun, StopSignal};
 use super::{export, refund_sheet, report};
 use console::effect::{Effect, GroupTask, Run, TicketWish};
 use console::msg::{Acted, GuardMsg, Msg, TicketMsg};
+use engine::account::Account;
 use engine::clock;
 pub use engine::executor::EvidenceStorage;
 use engine::poller::StoreSlot;
@@ -22,7 +23,6 @@ use guard::log::Outcome;
 use monitor::snapshot::{Attention, Snapshot};
 use payments::policy::Context;
 use payments::query::Window;
-use provider::HttpProvider;
 use triage::search_term::SearchTerm;
 
 pub(super) const CRASHED: &str =
@@ -42,7 +42,7 @@ pub struct EffectRunner {
 impl EffectRunner {
     pub fn new(
         store: StoreSlot,
-        providers: Vec<Arc<HttpProvider>>,
+        providers: Vec<Arc<Account>>,
         context: Context,
         nudge: Arc<Notify>,
         msgs: mpsc::Sender<Msg>,

@@ -14,8 +14,8 @@ use super::terminal::Screen;
 use console::fleet::Fleet;
 use console::world::team::Seat;
 use console::{Model, Msg, Setup};
+use engine::account::Account;
 use engine::observer::Observer;
-use provider::HttpProvider;
 
 /// The number of messages of one database that may be queued. A full queue blocks the sending task,
 /// never the event loop.
@@ -25,7 +25,7 @@ const ANSWERS: usize = 256;
 pub struct Console {
     pub setup: Setup,
     pub observer: Observer,
-    pub providers: Vec<Arc<HttpProvider>>,
+    pub providers: Vec<Arc<Account>>,
 }
 
 /// Runs the consoles until the operator quits, and returns their final models. It fails only if the

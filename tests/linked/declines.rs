@@ -28,7 +28,7 @@ async fn a_decline_is_final_only_if_nobody_can_confirm_the_intent_again() {
 
     assert_eq!(charges(&shop.look_up(1).await), ["pi_1 Open"]);
 
-    let provider = shop.stripe.configured("stripe", "confirms = 'server'");
+    let provider = std::sync::Arc::new(shop.stripe.configured("stripe", "confirms = 'server'"));
     for (number, class) in (1..).zip(["Failed", "Open", "Open", "Open", "Open"]) {
         let evidence = shop.look_up_at(&provider, number).await;
         assert_eq!(charges(&evidence), [format!("pi_{number} {class}")]);

@@ -121,3 +121,14 @@ async fn the_orders_only_charge_is_adopted_with_approval_and_an_own_one_without(
     let twice = dana.run(&["resume", "payment", "2", "--json"]);
     assert_eq!(first_step(&twice, "step"), "refuse");
 }
+
+#[tokio::test]
+async fn a_linked_charge_that_only_another_order_stores_is_left_out() {
+    let mut shop = Shop::open().await;
+    shop.add_row(1, "paid", "pi_1", 9_000).await;
+    shop.pay("1", 9_000, &with_code(1));
+    shop.add_row(2, "new", "", 600).await;
+    shop.add_row(3, "paid", "ch_moved", 20_000).await;
+    shop.pay("moved", 600, &with_code(2));
+    assert_eq!(charges(&shop.look_up(2).await), [""; 0]);
+}

@@ -2,8 +2,9 @@
 
 use std::time::Duration;
 
+use engine::account::Account;
 use engine::clock;
-use engine::live::{Cadence, Reconciler, Setup};
+use engine::live::{Cadence, Reconciler};
 use payments::live::{Status, Summary};
 
 use super::{HOUR, Shop, findings, setup};
@@ -11,11 +12,8 @@ use super::{HOUR, Shop, findings, setup};
 /// Updates once, with rounds that are out of time after their first list.
 async fn update_once(shop: &Shop, cadence: Cadence) -> Summary {
     let databases = vec![("shop".to_owned(), shop.store())];
-    let setup = Setup {
-        cadence,
-        ..setup(&shop.stripe, databases)
-    };
-    let mut reconciler = Reconciler::new(setup).with_round_time(Duration::ZERO);
+    let account = Account::new(setup(&shop.stripe, databases));
+    let mut reconciler = Reconciler::new(account, cadence).with_round_time(Duration::ZERO);
     reconciler.update(clock::now().0).await.remove(0)
 }
 

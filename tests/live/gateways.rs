@@ -4,8 +4,9 @@ use std::sync::Arc;
 
 use serde_json::{Value, json};
 
+use engine::account::{Account, Setup};
 use engine::clock;
-use engine::live::{Cadence, Persistence, Reconciler, Setup};
+use engine::live::{Cadence, Persistence, Reconciler};
 use payments::live::{Gap, Status};
 use payments::policy::Policy;
 use payments::time::{Instant, Seconds, age};
@@ -48,14 +49,17 @@ impl Shop {
         let mut options = ground.options();
         options.mapping = Some(Arc::new(described(MAPPING)));
         let store = Arc::new(PgStore::new(options));
-        let reconciler = Reconciler::new(Setup {
-            provider: Arc::new(provider.unwrap()),
-            other_providers: Vec::new(),
-            policy: Policy::default(),
-            databases: vec![("shop".to_owned(), Arc::clone(&store))],
-            persistence: Persistence::Memory,
-            cadence: Cadence::Once,
-        });
+        let reconciler = Reconciler::new(
+            Account::new(Setup {
+                provider: Arc::new(provider.unwrap()),
+                other_providers: Vec::new(),
+                policy: Policy::default(),
+                databases: vec![("shop".to_owned(), Arc::clone(&store))],
+                persistence: Persistence::Memory,
+                unselected_databases: Vec::new(),
+            }),
+            Cadence::Once,
+        );
         Self {
             _ground: ground,
             server,

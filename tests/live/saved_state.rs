@@ -5,8 +5,8 @@ use std::sync::Arc;
 
 use serde_json::Value;
 
-use engine::live::{Persistence, Reconciler, storage_key};
-use payments::live::{KeyFormat, ReconciliationState};
+use engine::live::{Persistence, storage_key};
+use payments::live::{ChargeEvidence, KeyFormat, ReconciliationState};
 use pgconnect::Address;
 use provider::{HttpProvider, Limits};
 use store::options::StoreOptions;
@@ -65,12 +65,14 @@ async fn the_key_and_the_settings_follow_values_and_not_layout() {
 }
 
 #[test]
-fn a_released_state_is_read_whole() {
+fn a_released_state_keeps_its_findings_and_proves_no_period() {
     let stored = include_str!("../fixtures/live_state/format-1.json");
     let state: ReconciliationState = serde_json::from_str(stored).unwrap();
+    assert!(state.findings().next().is_some());
+    assert_eq!(*state.evidence(), ChargeEvidence::default());
     assert_eq!(
-        serde_json::to_value(state).unwrap(),
-        serde_json::from_str::<Value>(stored).unwrap()
+        serde_json::to_value(state).unwrap()["tracked"],
+        serde_json::from_str::<Value>(stored).unwrap()["tracked"]
     );
 }
 
@@ -90,13 +92,13 @@ async fn a_finding_under_the_earlier_key_moves_to_the_current_one() {
         let key = storage_key(format, &stored().provider, [&shop.store()]);
         directory.path().join(format!("{key}.json"))
     });
-    let findings = found(&mut Reconciler::new(stored()), 0).await;
+    let findings = found(&mut super::once(stored()), 0).await;
     assert_eq!(findings.len(), 1);
     std::fs::rename(&current, &earlier).unwrap();
 
     // A week later the charge has left the window, so only the saved state knows of it.
     let week = 7 * 86_400;
-    assert_eq!(found(&mut Reconciler::new(stored()), week).await, findings);
+    assert_eq!(found(&mut super::once(stored()), week).await, findings);
     std::fs::remove_file(earlier).unwrap();
-    assert_eq!(found(&mut Reconciler::new(stored()), week).await, findings);
+    assert_eq!(found(&mut super::once(stored()), week).await, findings);
 }

@@ -99,6 +99,7 @@ fn charged(context: &Context, started_at: DateTime<chrono::Utc>) -> Evidence {
             retry_after_s: None,
             request_id: None,
             calibration: None,
+            order_search: None,
         }],
     }
 }

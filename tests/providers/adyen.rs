@@ -77,3 +77,29 @@ async fn a_settlement_report_finishes_a_payment_unless_it_shows_a_refund() {
         "pay_1 unknown, pay_2 paid 8800000000000002"
     );
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn check_compares_the_notifications_with_the_payments() {
+    let (mut shop, operator, _) = Box::pin(shop()).await;
+    let add = |code: &str, minutes_ago: u32| {
+        format!(
+            "INSERT INTO shop.notifications (event_code, psp_reference, merchant_reference, received_at, processed_at)
+             SELECT '{code}', '8802', 'pay_2', at, at FROM (SELECT now() - interval '{minutes_ago} minutes') t (at)"
+        )
+    };
+    let set =
+        |status: &str| format!("UPDATE shop.payments SET status = '{status}' WHERE id = 'pay_2'");
+    shop.ground
+        .run("UPDATE shop.payments SET status = 'failed'")
+        .await;
+    for (change, code) in [
+        (add("AUTHORISATION", 300), 2),
+        (set("paid"), 0),
+        (add("CHARGEBACK", 200), 2),
+        (add("CHARGEBACK_REVERSED", 100), 0),
+    ] {
+        shop.ground.run(&change).await;
+        let ran = operator.run(&["check"]);
+        assert_eq!(ran.code, code, "{change}: {ran:?}");
+    }
+}

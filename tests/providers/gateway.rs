@@ -29,7 +29,7 @@ pub fn respond(request: &Request) -> Response {
             200,
             json!({"access_token": "A21token", "expires_in": 32_400}),
         ),
-        ("GET", _, Some("Bearer A21token")) => paypal(path),
+        ("GET", _, Some("Bearer A21token")) => paypal(request),
         _ => (
             401,
             json!({"error_description": "Client Authentication failed"}),
@@ -71,7 +71,8 @@ fn vnpay(asked: &Value) -> Value {
 }
 
 /// Payment `ppN` has the order `ORDERN` and the capture `CAPTUREN`, for N of 1 and 2.
-fn paypal(path: &str) -> Response {
+fn paypal(request: &Request) -> Response {
+    let path = request.path.as_str();
     let money = json!({"currency_code": "USD", "value": "19.90"});
     let capture = |n: char| {
         json!({"id": format!("CAPTURE{n}"), "status": "COMPLETED", "amount": money, "custom_id": format!("pp{n}"),
@@ -90,7 +91,12 @@ fn paypal(path: &str) -> Response {
         }
         "/v2/payments/captures/CAPTURE1" | "/v2/payments/captures/CAPTURE2" => capture(n),
         "/v1/reporting/transactions" => {
-            json!({"transaction_details": [listed('1'), listed('2')], "total_pages": 1})
+            let [from, to] =
+                ["start_date", "end_date"].map(|name| request.query.get(name).unwrap());
+            let shown = ['1', '2']
+                .into_iter()
+                .filter(|_| (from..=to).contains(&MADE));
+            json!({"transaction_details": shown.map(listed).collect::<Vec<_>>(), "total_pages": 1})
         }
         "/v1/customer/disputes" => json!({"items": []}),
         _ => return (404, json!({"details": [{"issue": "INVALID_RESOURCE_ID"}]})),

@@ -69,39 +69,26 @@ fn assert_replies(place: &Place, order: &str, answer: [&str; 2], replies: [&str;
     }
 }
 
-/// Takes one payment from stuck to paid. `amounts` are as the English and the Vietnamese reply write them.
-fn finish(place: &Place, payment: &str, order: &str, [english, vietnamese]: [&str; 2]) {
+/// Takes one payment from stuck to paid, and asserts the replies before and afterwards.
+fn finish(place: &Place, payment: &str, order: &str, before: [&str; 2], after: [&str; 2]) {
     assert!(is_listed(place, payment));
-    assert_replies(
-        place,
-        order,
-        ["paid_not_recorded", "resume"],
-        [
-            &format!("We found your payment. It was charged once, {english}"),
-            &format!(
-                "Chúng tôi đã tìm thấy khoản thanh toán của quý khách. Tiền chỉ bị trừ một lần, {vietnamese}"
-            ),
-        ],
-    );
+    assert_replies(place, order, ["paid_not_recorded", "resume"], before);
     let (step, id) = plan(place, payment);
     assert_eq!(step, "adopt");
     apply(place, &id, "done");
     assert!(!is_listed(place, payment));
-    assert_replies(
-        place,
-        order,
-        ["charged_once", "tell_customer"],
-        [
-            &format!("You were charged once, {english}"),
-            &format!("Quý khách chỉ bị trừ tiền một lần, {vietnamese}"),
-        ],
-    );
+    assert_replies(place, order, ["charged_once", "tell_customer"], after);
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn a_vnpay_payment_is_looked_up_resumed_and_explained() {
     let (mut shop, gateway, place) = Box::pin(shop()).await;
-    finish(&place, "vn2", "DH-102", ["VND 150,000", "150.000"]);
+    // VNPay has no search and no list, so no reply denies a second charge.
+    let found = [
+        "We found your payment of VND 150,000",
+        "Chúng tôi đã tìm thấy khoản thanh toán của quý khách, 150.000",
+    ];
+    finish(&place, "vn2", "DH-102", found, found);
     assert!(shop.rows().await.contains("vn2 paid 14836002, vn3 unknown"));
     for request in gateway.take_requests() {
         assert_eq!(request.method, "POST");
@@ -116,7 +103,15 @@ async fn a_vnpay_payment_is_looked_up_resumed_and_explained() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_paypal_payment_is_looked_up_resumed_and_explained() {
     let (mut shop, gateway, place) = Box::pin(shop()).await;
-    finish(&place, "pp2", "US-202", ["USD 19.90", "19,90"]);
+    let before = [
+        "We found your payment. It was charged once, USD 19.90",
+        "Chúng tôi đã tìm thấy khoản thanh toán của quý khách. Tiền chỉ bị trừ một lần, 19,90",
+    ];
+    let after = [
+        "You were charged once, USD 19.90",
+        "Quý khách chỉ bị trừ tiền một lần, 19,90",
+    ];
+    finish(&place, "pp2", "US-202", before, after);
     assert!(shop.rows().await.contains("pp2 paid ORDER2, vn1"));
     gateway.take_requests();
     triage(&place, "US-202", "en");

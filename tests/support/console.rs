@@ -438,6 +438,7 @@ impl Console {
                 retry_after_s: None,
                 request_id: Some("req_8Kq2".into()),
                 calibration: None,
+                order_search: None,
             }],
         };
         if stored {

@@ -14,6 +14,7 @@ use ::demo::sql;
 use ::provider::{HttpProvider, Limits};
 use console::effect::{Effect, GroupTask, Run};
 use console::msg::{Acted, GroupMsg, GuardMsg, Msg};
+use engine::account::{self, Account};
 use engine::clock;
 use guard::action::Request;
 use guard::approval::ApprovalAction;
@@ -525,7 +526,11 @@ impl Console {
         let (send, answers) = mpsc::channel(16);
         let port: Arc<PgStore> = store.clone();
         let (keep, slot) = watch::channel(Some(port));
-        let provider: Arc<HttpProvider> = Arc::new(adapter);
+        let provider = Account::new(account::Setup::in_memory(
+            Arc::new(adapter),
+            "demo",
+            store.clone(),
+        ));
         let hands = EffectRunner::new(
             slot,
             vec![provider],

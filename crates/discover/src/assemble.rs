@@ -48,6 +48,7 @@ impl Discovery {
                 (Some(_), None) => {}
             }
         }
+        proposal.events = super::notifications::put(&self.tables, &mut payments, table);
         proposal.payments = Some(payments);
         proposal
     }

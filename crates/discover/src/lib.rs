@@ -18,6 +18,7 @@ mod lexicon;
 mod link;
 mod methods;
 mod names;
+mod notifications;
 mod order;
 mod outbox;
 mod payment_table;
@@ -282,6 +283,7 @@ fn propose(tables: &[Table], payments: Option<&str>) -> Proposal {
         records,
         payments,
         orders: None,
+        events: None,
     };
     if !names_payments_by_number(&proposal, tables)
         && let Some(payments) = &mut proposal.payments

@@ -64,6 +64,8 @@ pub struct Proposal {
     pub outbox: Option<Relation>,
     /// Only in the mapping that is written; see `Discovery::mapping`.
     pub orders: Option<Relation>,
+    /// Adyen's notifications. They too are only in the mapping that is written.
+    pub events: Option<Relation>,
 }
 
 impl Proposal {

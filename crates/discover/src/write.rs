@@ -243,7 +243,13 @@ fn relations(proposal: &Proposal) -> impl Iterator<Item = (&'static str, &Relati
         .orders
         .as_ref()
         .map(|relation| ("orders", relation));
-    [payments, orders, records, outbox].into_iter().flatten()
+    let events = proposal
+        .events
+        .as_ref()
+        .map(|relation| ("webhook_events", relation));
+    [payments, orders, records, outbox, events]
+        .into_iter()
+        .flatten()
 }
 
 /// Returns a section, and creates it if necessary. A new one gets a heading only if it has

@@ -1,104 +1,228 @@
-//! Runs a complete look-up of a payment: tests the provider's API key, queries the provider, and
-//! checks each charge that was found against the database.
+//! Runs a complete look-up of payments at one provider account.
+//!
+//! The provider is asked about each payment, and the periods of the order's life that the evidence
+//! lacks are listed. The open charges that may be the order's are added, and the database says whose
+//! each charge is. The result records whether every charge of the order would have been seen.
 
-use super::calibration::calibrate;
-use super::clock;
 use monitor::store_error::StoreError;
-use payments::evidence::{Evidence, LookupOutcome, Observed};
-use payments::links::{LinkColumn, Links};
+use payments::calibration::{Calibration, CalibrationReport};
+use payments::evidence::{Evidence, LookupOutcome, OrderLife, OrderSearch};
+use payments::ids::ProviderRef;
+use payments::links::Links;
+use payments::live::{ChargeEvidence, Claim, Inquiry, ReconciliationState, SearchResult};
 use payments::query::Query;
-use provider::HttpProvider;
+use payments::time::Instant;
+use provider::{AttemptPeriod, HttpProvider};
+use store::attribution::SentQuery;
 use store::postgres::PgStore;
 
-/// The number of look-ups whose charges are checked against the database in one query.
-const ATTRIBUTED_AT_ONCE: usize = 100;
+use super::account::Account;
+use super::calibration::calibrate;
+use super::clock;
+
+mod attribution;
+mod from_saved;
+mod open_charges;
+mod order_search;
+
+/// What a look-up may rest on. Any operator can overwrite saved evidence.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Basis {
+    /// For screens, tickets and planning.
+    Saved,
+    /// For a change or an approval. Every charge is read now, and the absence of a charge is proven
+    /// only by what this process has listed.
+    Fresh,
+}
+
+/// A payment that is being looked up.
+struct Subject<'q> {
+    own: &'q Query,
+    /// The query in the values that the provider was sent.
+    sent: Query,
+    life: OrderLife,
+}
+
+/// The result of one payment's look-up so far.
+struct Found<'q> {
+    subject: Subject<'q>,
+    evidence: Evidence,
+    search: Option<SearchResult>,
+    unconfirmed: Vec<ProviderRef>,
+    order_search: Option<OrderSearch>,
+}
+
+/// One look-up of several payments.
+struct LookUp<'a> {
+    store: &'a PgStore,
+    account: &'a Account,
+    basis: Basis,
+    calibration: Calibration,
+    links: Links,
+    asked_at: Instant,
+    state: ReconciliationState,
+    /// The account's evidence, with what this look-up has learned.
+    known: ChargeEvidence,
+    learned: ChargeEvidence,
+    /// The reason why periods could not be listed.
+    list_failure: Option<String>,
+}
 
 /// Looks up several payments at the provider, and returns one result for each, in the same order. A
 /// list of charges that covers several payments is fetched only once.
 pub async fn ask_provider(
     store: &PgStore,
-    provider: &HttpProvider,
+    account: &Account,
     queries: &[Query],
+    basis: Basis,
 ) -> Vec<Evidence> {
     if queries.is_empty() {
         return Vec::new();
     }
-    let calibration = calibrate(store, provider).await.calibration;
-    let links = provider.links();
-    let sent = match store.as_sent(queries, &links).await {
+    let provider = account.provider();
+    account.load_once().await;
+    if basis == Basis::Saved {
+        account.reuse_calibration();
+    }
+    let report = calibrate(store, provider).await;
+    let mut look_up = LookUp::new(store, account, basis, &report);
+    let sent = match store.as_sent_with_lives(queries, &look_up.links).await {
         Ok(sent) => sent,
         Err(error) => {
             let failed = |query| not_asked(provider, query, &error);
             return queries.iter().map(failed).collect();
         }
     };
-    let mut answers = Box::pin(provider.lookup_many(&sent)).await;
-    let is_translated = links.has(LinkColumn::OrderCode) || links.has(LinkColumn::Reference);
-    let is_doubtful = |query: &Query, evidence: &Evidence| {
-        let charges = evidence.charges();
-        !charges.is_empty()
-            && (is_translated || !charges.iter().all(|hit| hit.has_own_id_of(query)))
-    };
-    let mut doubtful = Vec::new();
-    for ((query, sent), evidence) in queries.iter().zip(&sent).zip(&mut answers) {
-        if is_doubtful(query, evidence) {
-            doubtful.push((query, sent, evidence));
+    let subjects = queries.iter().zip(sent).map(Subject::new).collect();
+    let mut all = Box::pin(look_up.find(subjects)).await;
+    if !matches!(look_up.calibration, Calibration::Failed { .. }) {
+        Box::pin(look_up.search_orders(&mut all)).await;
+    }
+    Box::pin(look_up.add_open_charges(&mut all)).await;
+    look_up.attribute(&mut all).await;
+    if look_up.learned != ChargeEvidence::default() {
+        account.add(&look_up.learned).await;
+    }
+    let finish = |mut found: Found<'_>| {
+        if let Some(search) = found.order_search {
+            found.evidence = found.evidence.with_order_search(search);
         }
-    }
-    for some in doubtful.chunks_mut(ATTRIBUTED_AT_ONCE) {
-        attribute(store, &links, some).await;
-    }
-    let finish = |(query, mut evidence): (&Query, Evidence)| {
-        evidence.warn_if_stored_id_is_unknown(query);
-        evidence.with_calibration(calibration.clone())
+        found
+            .evidence
+            .warn_if_stored_id_is_unknown(found.subject.own);
+        found.evidence.with_calibration(report.calibration.clone())
     };
-    queries.iter().zip(answers).map(finish).collect()
+    all.into_iter().map(finish).collect()
 }
 
-/// Maps the order codes and references on the provider's charges to our own ids, and asks the
-/// database which payment owns each charge. Each look-up comes with its query in our own ids, and
-/// as it was sent.
-async fn attribute(
-    store: &PgStore,
-    links: &Links,
-    look_ups: &mut [(&Query, &Query, &mut Evidence)],
-) {
-    let mut charges: Vec<Observed> = Vec::new();
-    for (_, _, evidence) in &*look_ups {
-        charges.extend_from_slice(evidence.charges());
-    }
-    let named = store.attribute(&mut charges, links).await;
-    let mut charges = charges.into_iter();
-    let mut first = 0;
-    for (query, sent, evidence) in look_ups {
-        let LookupOutcome::Found {
-            observed,
-            unanswered,
-            ..
-        } = &mut evidence.outcome
-        else {
-            continue;
+impl<'q> Subject<'q> {
+    fn new((own, sent): (&'q Query, SentQuery)) -> Self {
+        // Without any time, the order may have been charged at every time.
+        let always = OrderLife {
+            began_at: Instant::UNIX_EPOCH + chrono::TimeDelta::days(1),
+            changed_at: Instant::UNIX_EPOCH,
         };
-        for (hit, mut attributed) in observed.iter_mut().zip(&mut charges) {
-            // Ids that we sent for this payment belong to it, even if several rows share the same order code.
-            if sent.order.is_some() && hit.order == sent.order {
-                attributed.order.clone_from(&query.order);
-            }
-            if sent.payment.is_some() && hit.reference == sent.payment {
-                attributed.reference.clone_from(&query.payment);
-            }
-            *hit = attributed;
+        Self {
+            own,
+            sent: sent.query,
+            life: sent.life.unwrap_or(always),
         }
-        let own = first..first + observed.len();
-        first = own.end;
-        let named = match &named {
-            Ok(named) => named.get(own).unwrap_or_default(),
-            Err(error) => {
-                unanswered.get_or_insert(format!("the database could not be asked which payments these charges belong to: {error}"));
-                &[]
-            }
+    }
+}
+
+impl Found<'_> {
+    fn was_answered(&self) -> bool {
+        !matches!(self.evidence.outcome, LookupOutcome::Unreachable { .. })
+    }
+}
+
+impl<'a> LookUp<'a> {
+    fn new(
+        store: &'a PgStore,
+        account: &'a Account,
+        basis: Basis,
+        report: &CalibrationReport,
+    ) -> Self {
+        let state = account.state_under(report);
+        Self {
+            store,
+            account,
+            basis,
+            calibration: report.calibration.clone(),
+            links: account.provider().links(),
+            asked_at: clock::now().0,
+            known: state.evidence().clone(),
+            state,
+            learned: ChargeEvidence::default(),
+            list_failure: None,
+        }
+    }
+
+    fn inquiry<'q>(&'q self, subject: &'q Subject<'q>) -> Inquiry<'q> {
+        Inquiry {
+            own: subject.own,
+            sent: &subject.sent,
+            life: subject.life,
+            database: self.account.position_of(self.store),
+            links: &self.links,
+            has_unseen_databases: !self.account.unselected_databases.is_empty(),
+        }
+    }
+
+    /// In a busy shop, the time of a payment's attempts is hundreds of pages. They are not listed
+    /// again once the evidence has the payment's charge.
+    fn attempt_period(&self, subject: &Subject<'_>) -> AttemptPeriod {
+        let has_charge = || {
+            let mut candidates = self.known.candidates(&self.inquiry(subject)).into_iter();
+            candidates.any(|one| one.claim == Claim::Named && one.charge.class.moved_money())
         };
-        evidence.attribute(query, named);
+        if self.state.is_busy() && has_charge() {
+            AttemptPeriod::Skip
+        } else {
+            AttemptPeriod::List
+        }
+    }
+
+    /// Finds each payment's own charges, in the saved evidence or at the provider.
+    async fn find<'q>(&mut self, subjects: Vec<Subject<'q>>) -> Vec<Found<'q>> {
+        let saved = Box::pin(self.answer_from_saved(&subjects)).await;
+        let (mut all, mut listing, mut skipping) = (Vec::new(), Vec::new(), Vec::new());
+        for (position, (subject, saved)) in subjects.into_iter().zip(saved).enumerate() {
+            let Some(evidence) = saved else {
+                match self.attempt_period(&subject) {
+                    AttemptPeriod::List => listing.push((position, subject)),
+                    AttemptPeriod::Skip => skipping.push((position, subject)),
+                }
+                continue;
+            };
+            let found = Found {
+                subject,
+                evidence,
+                search: None,
+                unconfirmed: Vec::new(),
+                order_search: None,
+            };
+            all.push((position, found));
+        }
+        for (period, some) in [
+            (AttemptPeriod::List, listing),
+            (AttemptPeriod::Skip, skipping),
+        ] {
+            let sent: Vec<Query> = some.iter().map(|(_, one)| one.sent.clone()).collect();
+            let replies = Box::pin(self.account.provider().lookup_many(&sent, period)).await;
+            for ((position, subject), reply) in some.into_iter().zip(replies) {
+                let found = Found {
+                    subject,
+                    evidence: reply.evidence,
+                    search: reply.search,
+                    unconfirmed: reply.unconfirmed,
+                    order_search: None,
+                };
+                all.push((position, found));
+            }
+        }
+        all.sort_by_key(|(position, _)| *position);
+        all.into_iter().map(|(_, found)| found).collect()
     }
 }
 

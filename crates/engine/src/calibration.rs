@@ -6,6 +6,7 @@ use super::clock;
 use payments::calibration::{Calibration, CalibrationReport};
 use payments::environment::EnvironmentKind;
 use payments::evidence::Mode;
+use payments::time::Seconds;
 use provider::{ExpectedMode, HttpProvider};
 use store::postgres::PgStore;
 
@@ -22,7 +23,7 @@ pub async fn calibrate(store: &PgStore, provider: &HttpProvider) -> CalibrationR
         declared: store.policy().mode,
         assumed: is_production.then_some(Mode::Live),
     };
-    match store.paid_samples(provider.name()).await {
+    match store.paid_samples(provider.name(), Seconds(0)).await {
         Ok(rows) => Box::pin(provider.calibrate(database, &rows, mode)).await,
         Err(error) => CalibrationReport {
             database: database.to_owned(),

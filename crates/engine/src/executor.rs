@@ -7,6 +7,7 @@
 use super::finish_command::run_process;
 use super::look_up::{LookUpRequest, NotAsked, has_adapter, look_up};
 use super::session::Session;
+use crate::ask_provider::Basis;
 use guard::log::Outcome;
 use guard::plan::{Armed, PendingCommand};
 use guard::record_facts::RecordFacts;
@@ -79,7 +80,7 @@ impl Session {
             .flatten()
             .map(|facts| LookUpRequest::for_record(&self.store, facts, &self.context.operator))
             .collect();
-        let mut responses = look_up(&self.store, &self.providers, requests)
+        let mut responses = look_up(&self.store, &self.providers, requests, Basis::Fresh)
             .await
             .into_iter();
         let response = |record: Option<RecordFacts>| {
@@ -151,7 +152,11 @@ impl Session {
         let request = LookUpRequest::for_record(&self.store, &mut facts, &self.context.operator);
         let asks_provider = has_adapter(&self.providers, request.provider.as_ref());
         let asking = async {
-            let mut results = look_up(&self.store, &self.providers, vec![request]).await;
+            let basis = match storage {
+                EvidenceStorage::Database => Basis::Fresh,
+                EvidenceStorage::Memory => Basis::Saved,
+            };
+            let mut results = look_up(&self.store, &self.providers, vec![request], basis).await;
             results.pop().unwrap_or(Err(NotAsked::NoRecord))
         };
         let logging = async {

@@ -5,12 +5,12 @@ use std::sync::Arc;
 
 use super::calibration::calibrate;
 use super::clock;
+use crate::account::Account;
 use monitor::store_error::StoreError;
 use payments::calibration::Calibration;
 use payments::evidence::Observed;
 use payments::ids::{ProviderName, ProviderRef};
 use payments::time::Instant;
-use provider::HttpProvider;
 use store::postgres::PgStore;
 use triage::candidates::Candidate;
 use triage::search_term::SearchTerm;
@@ -41,11 +41,12 @@ pub enum FindChargeError {
 /// Asks each provider for the charge with this id. Returns `None` if no provider knows the id.
 pub async fn find_charge(
     store: &PgStore,
-    providers: &[Arc<HttpProvider>],
+    providers: &[Arc<Account>],
     id: &ProviderRef,
 ) -> Result<Option<FoundCharge>, FindChargeError> {
     let mut failure = None;
-    for provider in providers {
+    for account in providers {
+        let provider = account.provider();
         // The calibration learns which fields of a charge name our orders.
         let calibration = calibrate(store, provider).await.calibration;
         let asked_at = clock::now().0;
@@ -101,7 +102,7 @@ async fn candidates(store: &PgStore, charge: &Observed) -> Result<Vec<Candidate>
 /// The Ticket screen can only open rows, so a charge without a row is described in the error.
 pub async fn find_for_ticket(
     store: &PgStore,
-    providers: &[Arc<HttpProvider>],
+    providers: &[Arc<Account>],
     term: &SearchTerm,
 ) -> Result<Vec<Candidate>, StoreError> {
     let found = store.find(term).await?;

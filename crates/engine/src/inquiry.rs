@@ -2,6 +2,8 @@
 //! `triage` and `show` commands and the search for refunds use it.
 
 use super::look_up::{self, LookUpRequest, has_adapter};
+use crate::account::Account;
+use crate::ask_provider::Basis;
 use guard::record_facts::RecordFacts;
 use monitor::store_error::StoreError;
 use payments::evidence::Evidence;
@@ -12,7 +14,6 @@ use payments::policy::Context;
 use payments::query::{Query, Window};
 use payments::record::RecordStatus;
 use payments::time::Instant;
-use provider::HttpProvider;
 use std::sync::Arc;
 use store::postgres::PgStore;
 use triage::case::Case;
@@ -128,7 +129,7 @@ impl CaseKey {
 /// results. A list of charges that covers several keys is fetched only once.
 pub async fn look_up(
     store: &PgStore,
-    providers: &[Arc<HttpProvider>],
+    providers: &[Arc<Account>],
     operator: &Operator,
     inquiries: &mut [Inquiry],
     unanswered: &mut Vec<String>,
@@ -154,7 +155,7 @@ pub async fn look_up(
             }
         }
     }
-    let results = look_up::look_up(store, providers, requests).await;
+    let results = look_up::look_up(store, providers, requests, Basis::Saved).await;
     for ((id, provider, asked), result) in waiting.into_iter().zip(results) {
         match result {
             Ok(evidence) => {
@@ -168,7 +169,7 @@ pub async fn look_up(
 
 /// Without an adapter, only an unfinished payment is looked up. Settlement reports and events show
 /// a charge but cannot rule out another, which is the question about a finished payment.
-fn can_be_answered(providers: &[Arc<HttpProvider>], request: &LookUpRequest<'_>) -> bool {
+fn can_be_answered(providers: &[Arc<Account>], request: &LookUpRequest<'_>) -> bool {
     let facts = request.facts.as_deref();
     has_adapter(providers, request.provider.as_ref())
         || facts.is_some_and(|facts| facts.detail.record.status == RecordStatus::Processing)

@@ -3,6 +3,7 @@
 //! The console and the commands are two front ends of this crate. It owns the clock, and it reports
 //! through its own result and event types.
 
+pub mod account;
 pub mod ask_provider;
 pub mod calibration;
 pub mod changes;

@@ -13,27 +13,28 @@ use std::time::Duration;
 use futures_util::future::select_all;
 use tokio::sync::watch;
 
+use super::account::Account;
 use super::clock;
+pub(crate) use databases::Databases;
 pub use databases::MOST_SKEW;
-use databases::{Databases, SlowDatabases};
+use databases::SlowDatabases;
 use feed::Published;
 pub use feed::{Feed, FeedWatcher, Subscription};
-use payments::ids::ProviderName;
+pub(crate) use listing::list_for_look_up;
 use payments::live::{
     Backlog, Finding, FindingKey, Phase, Problem, ReconciliationState, Round, Scope, Step, Summary,
 };
-use payments::policy::Policy;
 use payments::time::{self, Instant, Seconds};
-use provider::HttpProvider;
 pub use steps::MOST_PAGES;
 use steps::{FIRST_STRETCH, LONGEST_STRETCH, Worker};
-use storage::Storage;
+pub(crate) use storage::Storage;
 pub use storage::storage_key;
 use store::postgres::PgStore;
 
 mod by_row;
 mod databases;
 mod feed;
+mod listing;
 mod steps;
 mod storage;
 
@@ -61,17 +62,6 @@ pub enum Cadence {
     UntilComplete,
     /// Keeps running until the console is closed.
     Continuous,
-}
-
-/// The settings and connections that a [`Reconciler`] needs.
-pub struct Setup {
-    pub provider: Arc<HttpProvider>,
-    pub other_providers: Vec<ProviderName>,
-    pub policy: Policy,
-    /// Every database that may hold payments of this provider, with its name.
-    pub databases: Vec<(String, Arc<PgStore>)>,
-    pub persistence: Persistence,
-    pub cadence: Cadence,
 }
 
 /// Selects whether the state of reconciliation is kept after the program ends.
@@ -103,43 +93,25 @@ enum RoundEnd {
 
 /// Compares one provider's recent charges with the payment rows of one or more databases.
 pub struct Reconciler {
-    provider: Arc<HttpProvider>,
+    account: Arc<Account>,
     scope: Scope,
     cadence: Cadence,
     round_time: Duration,
     databases: Databases,
-    storage: Storage,
     state: ReconciliationState,
     acknowledged: BTreeSet<FindingKey>,
     published: watch::Sender<Published>,
 }
 
 impl Reconciler {
-    pub fn new(setup: Setup) -> Self {
-        let policy = setup.policy;
-        let settings = guard::plan::hash_of(&[
-            &setup.provider.settings_identity(),
-            &policy.compare_filter.identity(),
-            &policy.mode.map(|mode| mode.to_string()).unwrap_or_default(),
-        ]);
-        let scope = Scope {
-            provider: setup.provider.name().clone(),
-            others: setup.other_providers,
-            back: policy.compare_back,
-            every: policy.compare_every,
-            filter: policy.compare_filter,
-            settings: settings.to_string(),
-            capabilities: setup.provider.capabilities(),
-        };
-        let databases = Databases::new(setup.databases);
+    pub fn new(account: Arc<Account>, cadence: Cadence) -> Self {
         Self {
-            storage: Storage::new(setup.persistence, &setup.provider, &databases),
-            provider: setup.provider,
-            cadence: setup.cadence,
+            cadence,
             round_time: ROUND_TIME,
-            databases,
-            state: ReconciliationState::new(&scope),
-            scope,
+            databases: account.databases(),
+            state: account.state_for_update(),
+            scope: account.scope.clone(),
+            account,
             acknowledged: BTreeSet::new(),
             published: watch::Sender::default(),
         }
@@ -208,14 +180,9 @@ impl Reconciler {
     /// against the payment rows. Returns one summary per database.
     pub async fn update(&mut self, now: Instant) -> Vec<Summary> {
         self.databases.begin().await;
-        for stored in self.storage.load(&mut self.databases).await {
-            self.state.adopt(stored, &self.scope, now);
-        }
-        if let Some(report) = self.state.calibration()
-            && self.provider.calibration(&report.database).is_none()
-        {
-            self.provider.adopt_calibration(report.clone());
-        }
+        self.account.load(&mut self.databases, now).await;
+        self.account.reuse_calibration();
+        self.state = self.account.state_for_update();
         let is_due = self.next_round(now).is_none();
         self.compare(now, is_due).await;
         if self.databases.has_slow_database() {
@@ -234,8 +201,12 @@ impl Reconciler {
         }
         let charges = self.state.charges();
         if !charges.is_empty() {
-            let rows = self.databases.matches(&self.provider, &charges).await;
+            let rows = self
+                .databases
+                .matches(self.account.provider(), &charges)
+                .await;
             self.state.judge(&self.scope, &rows, now);
+            self.account.publish(&self.state);
             self.read_acknowledgements().await;
         }
     }
@@ -281,7 +252,8 @@ impl Reconciler {
             if is_listing && has_listed {
                 stretch = stretch.saturating_mul(5).min(LONGEST_STRETCH);
                 // Save the progress, because a monitoring system may kill a long run.
-                self.storage.save(&self.databases, round.state()).await;
+                round.settle_periods();
+                self.save(round.state()).await;
                 self.show_progress(round.state(), now).await;
             }
             has_listed |= is_listing;
@@ -292,14 +264,19 @@ impl Reconciler {
         self.state = state;
         self.read_acknowledgements().await;
         self.state
-            .forget_acknowledged(&self.scope, &self.acknowledged, now);
-        self.storage.save(&self.databases, &self.state).await;
+            .retire_acknowledged(&self.scope, &self.acknowledged, now);
+        self.save(&self.state).await;
         end
+    }
+
+    async fn save(&self, state: &ReconciliationState) {
+        self.account.publish(state);
+        self.account.save(&self.databases).await;
     }
 
     fn worker(&mut self, now: Instant, stretch: usize) -> Worker<'_> {
         Worker {
-            provider: &self.provider,
+            provider: self.account.provider(),
             databases: &mut self.databases,
             scope: &self.scope,
             now,
@@ -362,7 +339,7 @@ impl Reconciler {
         self.published.send_replace(Published {
             summaries: summaries.clone(),
             waiting,
-            warning: self.storage.warning(),
+            warning: self.account.warning(),
         });
         summaries
     }

@@ -6,17 +6,18 @@
 
 use std::sync::Arc;
 
+use futures_util::future::BoxFuture;
 use futures_util::stream::{self, StreamExt as _};
 
-use crate::ask_provider::ask_provider;
+use crate::account::Account;
+use crate::ask_provider::{Basis, ask_provider};
 use crate::clock;
 use crate::missed_event::add_missed_event;
 use guard::record_facts::RecordFacts;
 use monitor::store_error::StoreError;
-use payments::evidence::{Evidence, LookupOutcome};
+use payments::evidence::Evidence;
 use payments::ids::{Operator, ProviderName, RecordId};
 use payments::query::Query;
-use provider::HttpProvider;
 use store::postgres::PgStore;
 
 /// The number of payments whose missed webhook event is searched for at the same time.
@@ -89,7 +90,7 @@ impl LookedUp {
 }
 
 /// Returns true if an adapter is configured for this provider.
-pub fn has_adapter(providers: &[Arc<HttpProvider>], name: Option<&ProviderName>) -> bool {
+pub fn has_adapter(providers: &[Arc<Account>], name: Option<&ProviderName>) -> bool {
     providers
         .iter()
         .any(|provider| Some(provider.name()) == name)
@@ -99,8 +100,9 @@ pub fn has_adapter(providers: &[Arc<HttpProvider>], name: Option<&ProviderName>)
 /// several of them is fetched only once.
 pub async fn look_up(
     store: &PgStore,
-    providers: &[Arc<HttpProvider>],
+    providers: &[Arc<Account>],
     requests: Vec<LookUpRequest<'_>>,
+    basis: Basis,
 ) -> Vec<Result<Evidence, NotAsked>> {
     let mut results = Vec::with_capacity(requests.len());
     let mut rest: Vec<_> = requests.into_iter().enumerate().collect();
@@ -110,7 +112,9 @@ pub async fn look_up(
                 request.provider.as_ref() == Some(provider.name())
             })
             .unzip();
-        let found = Box::pin(at_provider(store, provider, own)).await;
+        // Without the concrete type, callers stay within the compiler's recursion limit.
+        let asking: BoxFuture<'_, _> = Box::pin(at_provider(store, provider, own, basis));
+        let found = asking.await;
         results.extend(positions.into_iter().zip(found.into_iter().map(Ok)));
     }
     for (position, request) in rest {
@@ -123,16 +127,17 @@ pub async fn look_up(
 /// Calls [`look_up`] for records that were just read, and returns each with its result.
 pub async fn look_up_records(
     store: &PgStore,
-    providers: &[Arc<HttpProvider>],
+    providers: &[Arc<Account>],
     operator: &Operator,
     mut records: Vec<RecordFacts>,
+    basis: Basis,
 ) -> Vec<LookedUp> {
     let elapsed = clock::stopwatch();
     let requests = records
         .iter_mut()
         .map(|facts| LookUpRequest::for_record(store, facts, operator))
         .collect();
-    let results = look_up(store, providers, requests).await;
+    let results = look_up(store, providers, requests, basis).await;
     // A look-up must not seem to lie in the future of the record that it is judged with.
     let passed = chrono::TimeDelta::from_std(elapsed()).unwrap_or_default();
     let advance = |(mut facts, evidence): (RecordFacts, _)| {
@@ -156,12 +161,20 @@ type InProgress<'a> = (&'a mut RecordFacts, &'a mut Evidence);
 
 async fn at_provider(
     store: &PgStore,
-    provider: &HttpProvider,
+    account: &Account,
     mut requests: Vec<LookUpRequest<'_>>,
+    basis: Basis,
 ) -> Vec<Evidence> {
     let queries: Vec<Query> = requests.iter().map(|one| one.query.clone()).collect();
-    let mut results = ask_provider(store, provider, &queries).await;
-    ask_again(store, provider, with_records(&mut requests, &mut results)).await;
+    let mut results = ask_provider(store, account, &queries, basis).await;
+    ask_again(
+        store,
+        account,
+        with_records(&mut requests, &mut results),
+        basis,
+    )
+    .await;
+    let provider = account.provider();
     let mut searches = Vec::new();
     for (facts, evidence) in with_records(&mut requests, &mut results) {
         evidence.drop_charges_of_other_records(&facts.detail);
@@ -187,17 +200,17 @@ fn with_records<'a>(
 }
 
 /// Repeats the look-ups whose response has revealed an id that our rows lack, such as the order's.
-async fn ask_again(store: &PgStore, provider: &HttpProvider, all: Vec<InProgress<'_>>) {
+async fn ask_again(store: &PgStore, account: &Account, all: Vec<InProgress<'_>>, basis: Basis) {
     let mut repeated = reread_where_ids_were_learned(store, all).await;
     let queries: Vec<Query> = repeated
         .iter()
         .map(|(facts, first)| query_for(store, facts, &first.operator))
         .collect();
-    let results = ask_provider(store, provider, &queries).await;
+    let results = ask_provider(store, account, &queries, basis).await;
     for ((_, evidence), second) in repeated.iter_mut().zip(results) {
         if second.charges().is_empty() {
             let why = format!("a second request gave: {}", second.outcome.as_str());
-            mark_incomplete(evidence, &why);
+            evidence.mark_incomplete(&why);
         } else {
             **evidence = second;
         }
@@ -230,18 +243,11 @@ async fn reread_where_ids_were_learned<'a>(
     let mut read = read.into_iter();
     all.retain_mut(|(facts, evidence)| {
         let Some(newer) = read.next().flatten() else {
-            mark_incomplete(evidence, &why);
+            evidence.mark_incomplete(&why);
             return false;
         };
         **facts = newer;
         true
     });
     all
-}
-
-/// Keeps the charges that were found, and records that there may be others.
-fn mark_incomplete(evidence: &mut Evidence, why: &str) {
-    if let LookupOutcome::Found { unanswered, .. } = &mut evidence.outcome {
-        unanswered.get_or_insert_with(|| why.to_owned());
-    }
 }

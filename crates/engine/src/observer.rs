@@ -10,12 +10,12 @@ use tokio::sync::watch;
 use super::live::FeedWatcher;
 use super::sources::Sources;
 use super::survey::SurveyFeed;
+use crate::account::Account;
 use monitor::snapshot::Snapshot;
 use monitor::store_error::StoreError;
 use monitor::survey::Survey;
 use payments::live::UnfinishedWindow;
 use payments::policy::Context;
-use provider::HttpProvider;
 use store::background::Background;
 use store::postgres::PgStore;
 
@@ -94,7 +94,7 @@ impl Observer {
 
     /// Adds background look-ups of the open payments to the snapshots of a console.
     #[must_use]
-    pub fn with_survey(mut self, providers: Vec<Arc<HttpProvider>>, context: Context) -> Self {
+    pub fn with_survey(mut self, providers: Vec<Arc<Account>>, context: Context) -> Self {
         if !providers.is_empty() {
             self.survey = Some(SurveyFeed::start(
                 Arc::clone(&self.store),

@@ -5,11 +5,11 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use super::inquiry::{Inquiry, look_up};
+use crate::account::Account;
 use monitor::store_error::StoreError;
 use payments::ids::RecordId;
 use payments::policy::Context;
 use payments::time::Instant;
-use provider::HttpProvider;
 use store::postgres::PgStore;
 use triage::others::Other;
 use triage::refunds::{LeftOut, Refunds};
@@ -57,7 +57,7 @@ impl OtherCustomers {
 /// refunds that are due.
 pub async fn find(
     store: &PgStore,
-    providers: &[Arc<HttpProvider>],
+    providers: &[Arc<Account>],
     context: &Context,
     others: &[Other],
     asked: &RecordId,

@@ -1,6 +1,7 @@
 //! Gathers an incident report: finds the affected payments, reads them again and looks them up.
 //! Nothing is changed or stored.
 
+use crate::ask_provider::Basis;
 use std::collections::BTreeSet;
 
 use guard::record_facts::RecordFacts;
@@ -232,6 +233,7 @@ async fn examine(
             &session.providers,
             &session.context.operator,
             records,
+            Basis::Saved,
         )
         .await;
         for facts in looked_up.into_iter().map(LookedUp::into_current) {

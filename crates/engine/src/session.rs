@@ -1,9 +1,12 @@
 //! Reads records, looks them up and stores the results, on behalf of one operator.
 
+use crate::ask_provider::Basis;
 use std::sync::Arc;
 
+use crate::account::Account;
 use crate::clock;
 use crate::executor::{EvidenceStorage, stored_copy};
+use crate::group::SMALL_PLAN;
 use crate::look_up::{LookedUp, look_up_records};
 use crate::observer::{Depth, Observer};
 use guard::action::Request;
@@ -19,7 +22,6 @@ use payments::ids::RecordId;
 use payments::live::is_offline;
 use payments::policy::Context;
 use payments::record::Record;
-use provider::HttpProvider;
 use store::postgres::PgStore;
 use tokio::sync::watch;
 
@@ -33,7 +35,7 @@ pub struct Session {
     pub server: ServerFacts,
     /// Whether the operator has asked the run to stop.
     interrupted: watch::Sender<bool>,
-    pub(crate) providers: Vec<Arc<HttpProvider>>,
+    pub(crate) providers: Vec<Arc<Account>>,
 }
 
 /// An error that stopped the work on one record before anything was changed.
@@ -75,7 +77,7 @@ impl Session {
     /// Connects to the database, and adds the database role to the operator's context.
     pub async fn connect(
         store: Arc<PgStore>,
-        providers: Vec<Arc<HttpProvider>>,
+        providers: Vec<Arc<Account>>,
         context: Context,
     ) -> Result<Self, StoreError> {
         let server = store.inspected().await?;
@@ -160,11 +162,33 @@ impl Session {
         plan.arm(facts, &OperatorInput::default(), &self.context, now)
     }
 
-    /// Looks up several records together, and returns the results in the same order.
-    pub async fn look_up_many(
+    /// Looks up several records for a change or an approval, and stores the results. They are in the
+    /// same order.
+    pub async fn look_up_many(&self, records: Vec<RecordFacts>) -> Vec<Answered> {
+        self.look_up_together(records, EvidenceStorage::Database, Basis::Fresh)
+            .await
+    }
+
+    /// Looks up several records for a plan. Results that are not stored may rest on saved evidence.
+    pub async fn look_up_for_plan(
         &self,
         records: Vec<RecordFacts>,
         storage: EvidenceStorage,
+    ) -> Vec<Answered> {
+        let (storage, basis) = match storage {
+            EvidenceStorage::Database if records.len() <= SMALL_PLAN => (storage, Basis::Fresh),
+            EvidenceStorage::Database | EvidenceStorage::Memory => {
+                (EvidenceStorage::Memory, Basis::Saved)
+            }
+        };
+        self.look_up_together(records, storage, basis).await
+    }
+
+    async fn look_up_together(
+        &self,
+        records: Vec<RecordFacts>,
+        storage: EvidenceStorage,
+        basis: Basis,
     ) -> Vec<Answered> {
         if let [only] = records.as_slice() {
             return vec![Box::pin(self.look_up_with_intent(only, storage)).await];
@@ -174,6 +198,7 @@ impl Session {
             &self.providers,
             &self.context.operator,
             records,
+            basis,
         )
         .await;
         let answered = |LookedUp { facts, evidence }| {

@@ -1,12 +1,14 @@
 //! Looks up the open payments in the background, so that the first screen can say what happened
 //! to their money. The results are kept in memory, and no change is ever based on them.
 
+use crate::ask_provider::Basis;
 use std::collections::{BTreeMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
 use tokio::sync::watch;
 
+use crate::account::Account;
 use crate::clock;
 use crate::look_up::look_up_records;
 use monitor::cause::{records_at, unresolved_positions};
@@ -16,7 +18,6 @@ use payments::ids::{RecordId, Target};
 use payments::live::Status;
 use payments::policy::Context;
 use payments::time::{Instant, Seconds, age};
-use provider::HttpProvider;
 use store::postgres::PgStore;
 
 /// The size of the first batch, which is small so that its result comes soon, and of the largest.
@@ -44,7 +45,7 @@ pub struct SurveyFeed {
 
 impl SurveyFeed {
     /// Starts the background task. It ends when the feed is dropped.
-    pub fn start(store: Arc<PgStore>, providers: Vec<Arc<HttpProvider>>, context: Context) -> Self {
+    pub fn start(store: Arc<PgStore>, providers: Vec<Arc<Account>>, context: Context) -> Self {
         let (wanted, open) = watch::channel(Vec::new());
         let (published, results) = watch::channel(Arc::default());
         let surveyor = Surveyor {
@@ -85,7 +86,7 @@ impl SurveyFeed {
 
 struct Surveyor {
     store: Arc<PgStore>,
-    providers: Vec<Arc<HttpProvider>>,
+    providers: Vec<Arc<Account>>,
     context: Context,
     published: watch::Sender<Arc<Survey>>,
     /// Each result, with the time at which its payment is looked up again.
@@ -141,6 +142,7 @@ impl Surveyor {
             &self.providers,
             &self.context.operator,
             records,
+            Basis::Saved,
         )
         .await;
         let now = clock::now().0;

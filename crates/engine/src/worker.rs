@@ -10,6 +10,7 @@ use super::find_charge::find_for_ticket;
 use super::poller::StoreSlot;
 use super::refunds::{self, OtherCustomers};
 use super::session::Session;
+use crate::account::Account;
 use guard::acknowledgement::Acknowledgement;
 use guard::action::Change;
 use guard::approval::ApprovalAction;
@@ -21,7 +22,6 @@ use payments::evidence::Evidence;
 use payments::ids::{LogId, RecordId};
 use payments::policy::Context;
 use payments::time::Instant;
-use provider::HttpProvider;
 use store::postgres::PgStore;
 use triage::candidates::Candidate;
 use triage::case::Case;
@@ -54,14 +54,14 @@ pub enum RefundSearchError {
 #[derive(Clone)]
 pub struct Worker {
     store: StoreSlot,
-    providers: Vec<Arc<HttpProvider>>,
+    providers: Vec<Arc<Account>>,
     context: Arc<Context>,
     /// Locked during a search for refunds, because each search sends many requests to the provider.
     refund_search: Arc<Mutex<()>>,
 }
 
 impl Worker {
-    pub fn new(store: StoreSlot, providers: Vec<Arc<HttpProvider>>, context: Context) -> Self {
+    pub fn new(store: StoreSlot, providers: Vec<Arc<Account>>, context: Context) -> Self {
         #[cfg(debug_assertions)]
         super::fault::listen();
         Self {

@@ -117,6 +117,8 @@ const ORDERS: Roles = &[
     ("paid", State, false),
     ("cancelled", State, false),
     ("attempt", Number, false),
+    ("created_at", Time, false),
+    TIME_ZONE,
     ONLY,
 ];
 

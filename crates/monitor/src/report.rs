@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use guard::log::LogEntry;
 use guard::plan::step_of;
 use guard::record_facts::RecordFacts;
-use payments::evidence::{Absence, ChargeOwner, Class, LookupOutcome, Observed};
+use payments::evidence::{Absence, ChargeOwner, Class, LookupOutcome, Observed, OrderSearch};
 use payments::ids::{ProviderRef, RecordId};
 use payments::money::Money;
 use payments::payment::PaymentStatus;
@@ -102,11 +102,16 @@ impl Outcome {
                 .response_code
                 .is_none_or(|code| (200..300).contains(&code)),
         };
+        // A second charge would be owed to the customer, so an unfinished search confirms nothing.
+        let is_cut_short = matches!(
+            evidence.order_search(),
+            Some(OrderSearch::Incomplete { .. })
+        );
         match (is_recorded_as_paid, is_charged) {
-            (true, true) => Self::Paid,
+            (true, true) if !is_cut_short => Self::Paid,
             (false, true) => Self::Disagrees,
             (false, false) if is_complete && charges.iter().all(holds_nothing) => Self::NotPaid,
-            (_, false) => Self::Unconfirmed,
+            (true, true) | (_, false) => Self::Unconfirmed,
         }
     }
 }

@@ -11,10 +11,12 @@ use super::ids::{
 use super::money::Money;
 use super::time::{self, Instant};
 
+mod adding;
 mod attribution;
 mod details;
 mod other_records;
 mod owner;
+mod proof;
 pub mod reported;
 mod unknown_id;
 
@@ -23,6 +25,8 @@ pub use details::{
     ChargeDetails, DisputeState, FoundBy, Refund, RefundState, RefundVisibility, StoredBy,
 };
 pub use owner::ChargeOwner;
+pub(crate) use proof::ProofSource;
+pub use proof::{AbsenceProof, OrderLife, OrderSearch};
 pub use unknown_id::UnknownId;
 
 /// The provider-neutral state of a charge, as the recovery table uses it.
@@ -283,6 +287,9 @@ pub struct LookupStep {
     /// Set only on the step that records the calibration, which is not a request.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub calibration: Option<Calibration>,
+    /// Set only on the step that records how far the order's charges were searched for.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub order_search: Option<OrderSearch>,
 }
 
 impl fmt::Display for Class {

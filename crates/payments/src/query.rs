@@ -69,6 +69,20 @@ impl Query {
         }
         self
     }
+
+    /// Returns the query that reads one charge by its id, on behalf of this one.
+    #[must_use]
+    pub fn about_charge(&self, charge: &crate::evidence::Observed) -> Self {
+        Self {
+            provider_ref: Some(charge.provider_ref.clone()),
+            provider_key: None,
+            payment: None,
+            order: None,
+            money: Some(charge.money()),
+            window: charge.created_at.map(|at| Window { from: at, to: at }),
+            ..self.clone()
+        }
+    }
 }
 
 /// The time from the first possible use of a key to the last possible attempt, by our clocks. The

@@ -40,6 +40,9 @@ pub enum Severity {
 /// The ids of the built-in rules that compare a payment with its order.
 pub const ORDER_RULES: [&str; 2] = ["I17", "I18"];
 
+/// The id of the built-in rule that compares Adyen's events with the payments.
+pub const EVENT_RULE: &str = "I19";
+
 /// The metadata that a rule's file declares.
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Rule {

@@ -9,6 +9,7 @@ mod listing;
 mod parent;
 mod parts;
 mod period;
+mod prefetch;
 mod together;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -21,6 +22,7 @@ use tokio::time::{Instant as Moment, timeout_at};
 
 use payments::evidence::{LookupOutcome, LookupStep, Observed};
 use payments::ids::{ProviderAccount, ProviderRef};
+use payments::live::SearchResult;
 use payments::query::{Query, Window};
 use payments::text::hex;
 use payments::time::Instant;
@@ -38,6 +40,7 @@ use super::object::ObjectRole;
 use super::pace::Paces;
 use super::page::{Page, target_with_cursor};
 use super::read::{self, Charge};
+use super::reply::{self, AttemptPeriod};
 use super::requests::describe_status;
 use super::stored_id;
 use super::template::{Id, NotAsked};
@@ -188,6 +191,7 @@ pub struct Asking<'a> {
     on_rate_limit: OnRateLimit,
     limits: Limits,
     spans: Arc<Spans>,
+    pub attempt_period: AttemptPeriod,
     deadline: Moment,
     /// The account that the next requests are for.
     pub account: Option<ProviderAccount>,
@@ -213,6 +217,9 @@ pub struct Trace {
     /// The start of the oldest request.
     pub started_at: Instant,
     pub steps: Vec<LookupStep>,
+    pub search: Option<SearchResult>,
+    /// The charges that only a search index has shown.
+    pub unconfirmed: Vec<ProviderRef>,
 }
 
 impl Trace {
@@ -220,6 +227,8 @@ impl Trace {
         Self {
             started_at: clock::now(),
             steps: Vec::new(),
+            search: None,
+            unconfirmed: Vec::new(),
         }
     }
 }
@@ -250,6 +259,7 @@ impl<'a> Asking<'a> {
             pace,
             on_rate_limit: OnRateLimit::Report,
             spans: Arc::new(Spans::covering(queries, adapter.terms.settle)),
+            attempt_period: AttemptPeriod::List,
             deadline: now
                 .checked_add(limits.whole.saturating_mul(records))
                 .unwrap_or(now),
@@ -272,11 +282,15 @@ impl<'a> Asking<'a> {
         let mut searched = false;
         for look_up in &adapter.look_ups {
             let lags = look_up.consistency == Consistency::Search;
-            // Once all charges of the payment are known, one search is enough. It finds the order's
-            // charges of other times.
-            if !adapter.sends(look_up, query.provider_ref.as_ref())
-                || (lags && searched && is_complete(&responses))
-            {
+            // Once a search was made and the payment's charges are known, only the search by the
+            // order adds anything. It finds the order's charges of other times.
+            let is_redundant = lags
+                && look_up.matched != Some(Id::Order)
+                && searched
+                && (is_complete(&responses) || reply::search_found_paid(query, &responses));
+            let is_skipped =
+                look_up.matched.is_none() && self.attempt_period == AttemptPeriod::Skip;
+            if !adapter.sends(look_up, query.provider_ref.as_ref()) || is_redundant || is_skipped {
                 continue;
             }
             // A stored id names one object, so the other kinds are not tried once it is found.
@@ -294,7 +308,11 @@ impl<'a> Asking<'a> {
                 );
             responses.push((look_up, part));
         }
-        let mut outcome = conclude(query, &responses);
+        trace.search = reply::order_search(adapter, query, &responses, trace.started_at);
+        if self.has_left_period_unread(query) {
+            trace.unconfirmed = reply::only_in_searches(&responses);
+        }
+        let mut outcome = conclude(query, &responses, self.attempt_period);
         checkout::fold(adapter, query, &mut outcome, trace.started_at);
         let mut outcome = caveats::apply(adapter, query, &responses, outcome, trace.started_at);
         stored_id::explain(adapter, query, &mut outcome, &mut trace.steps);
@@ -338,7 +356,6 @@ impl<'a> Asking<'a> {
         };
         for charge in charges {
             let worse = if charge.may_be_of(query, look_up.matched) {
-                let charge = self.refreshed(charge, look_up, query, trace).await;
                 match self.complete(charge, look_up, query, trace).await {
                     Ok(hit) => {
                         response.hits.extend(hit);
@@ -482,6 +499,10 @@ impl<'a> Asking<'a> {
     ) -> Result<Option<Charge>, Completeness> {
         let target = self.target(look_up, query, self.spans.holding(query));
         let target = target.map_err(Completeness::NotAsked)?;
+        if let Some(page) = self.listed(&(self.account.clone(), target.clone())) {
+            steps.extend(page.steps.iter().cloned());
+            return Ok(page.charges.first().cloned());
+        }
         let mut expected = Expectation::from(look_up);
         if let Scheme::Signed(status) = self.adapter.scheme() {
             let window = query
@@ -612,7 +633,7 @@ impl<'a> Asking<'a> {
                     body_sha256: None,
                     retry_after_s: None,
                     request_id: None,
-                    calibration: None,
+                    ..LookupStep::default()
                 });
                 return Err(no_response(why));
             }
@@ -639,7 +660,7 @@ impl<'a> Asking<'a> {
             body_sha256,
             retry_after_s,
             request_id: reply.request_id,
-            calibration: None,
+            ..LookupStep::default()
         });
         // A wrong secret, a timeout and a rate limit say nothing about the filter.
         let rejected =

@@ -4,7 +4,7 @@ use payments::ids::ProviderRef;
 use payments::live::{Capabilities, ListItems, ListTerms, SelectedBy};
 use payments::time::Seconds;
 
-use super::adapter::{Detail, LookUp, Shape};
+use super::adapter::{Consistency, Detail, LookUp, Shape};
 use super::http::HttpProvider;
 use super::template::Id;
 
@@ -16,6 +16,10 @@ impl HttpProvider {
         let adapter = &self.declared;
         let terms = |list: &LookUp| ListTerms {
             lag: list.lag,
+            index_delay: match list.consistency {
+                Consistency::Strong => Seconds(0),
+                Consistency::Search => adapter.terms.settle,
+            },
             history: list.longest_period.map(|_| LIMITED_HISTORY),
             items: match list.detail {
                 Detail::Whole => ListItems::Whole,

@@ -12,12 +12,13 @@ use payments::spelling::{Spelling, same_order};
 
 use super::adapter::{Consistency, LookUp, Support};
 use super::ask::{Completeness, LookUpResponse};
+use super::reply::AttemptPeriod;
 use super::template::{Id, NotAsked};
 
 pub type Part<'a> = (&'a LookUp, LookUpResponse);
 
 /// Returns the overall outcome of the given look-ups.
-pub fn conclude(query: &Query, responses: &[Part<'_>]) -> LookupOutcome {
+pub fn conclude(query: &Query, responses: &[Part<'_>], period: AttemptPeriod) -> LookupOutcome {
     let Some(observed) = merged(query, responses) else {
         return unreachable("two look-ups disagree about the same charge; look it up again");
     };
@@ -43,7 +44,15 @@ pub fn conclude(query: &Query, responses: &[Part<'_>]) -> LookupOutcome {
         .iter()
         .all(|(_, part)| matches!(part.rest, Completeness::NotAsked(_)))
     {
-        return unreachable("the record has no id that this provider can look up");
+        return match period {
+            AttemptPeriod::List => {
+                unreachable("the record has no id that this provider can look up")
+            }
+            AttemptPeriod::Skip => LookupOutcome::NotFound {
+                absence: Absence::MayHaveMissed,
+                why: "the provider has no search by our ids".to_owned(),
+            },
+        };
     }
     let mut why: Vec<String> = responses
         .iter()
@@ -209,6 +218,8 @@ fn failed(
         !matches!(look_up.matched, None | Some(Id::ProviderRef))
             && part.rest < Completeness::TooLong(0)
     });
+    let is_paid = |hit: &Observed| hit.class.moved_money() && is_own(hit, query);
+    let by_id = by_id || observed.iter().any(is_paid);
     // A reason that several look-ups share is reported once.
     let mut reasons: Vec<(Vec<&str>, String)> = Vec::new();
     let mut longest = None;

@@ -22,6 +22,7 @@ use super::credentials::Credentials;
 use super::fingerprint::Fingerprint;
 use super::get_only::{GetOnly, Limits};
 use super::pace::{Pace, Paces, TooSoon};
+use super::reply::{AttemptPeriod, Reply};
 
 /// The reason why a configured provider cannot be used. It never holds a secret.
 #[derive(Debug, Clone, PartialEq, Eq, thiserror::Error)]
@@ -163,15 +164,32 @@ impl HttpProvider {
 
     /// Looks up several records, and returns the evidence for each in the same order. A list that
     /// covers more than one of them is read once.
-    pub async fn lookup_many(&self, queries: &[Query]) -> Vec<Evidence> {
+    pub async fn lookup_many(&self, queries: &[Query], period: AttemptPeriod) -> Vec<Reply> {
         let adapter = self.adapter();
         let mut asking = self.asking(queries, &adapter);
+        asking.attempt_period = period;
         if let [only] = queries {
             return vec![self.ask(only, &mut asking).await];
         }
         if self.pace.requests.check().is_ok() {
             Box::pin(asking.read_ahead()).await;
         }
+        self.ask_each(queries, &asking).await
+    }
+
+    /// Reads charges as they are now. Each query comes from [`Query::about_charge`].
+    pub async fn read_again(&self, queries: &[Query]) -> Vec<Evidence> {
+        let adapter = self.adapter();
+        let mut asking = self.asking(queries, &adapter);
+        asking.attempt_period = AttemptPeriod::Skip;
+        if self.pace.requests.check().is_ok() {
+            Box::pin(asking.prefetch_by_id()).await;
+        }
+        let replies = self.ask_each(queries, &asking).await;
+        replies.into_iter().map(|reply| reply.evidence).collect()
+    }
+
+    async fn ask_each(&self, queries: &[Query], asking: &Asking<'_>) -> Vec<Reply> {
         let mut look_ups = Vec::with_capacity(queries.len());
         for query in queries {
             let mut own = asking.fork(query.account.clone());
@@ -223,7 +241,7 @@ impl HttpProvider {
         }
     }
 
-    async fn ask(&self, query: &Query, asking: &mut Asking<'_>) -> Evidence {
+    async fn ask(&self, query: &Query, asking: &mut Asking<'_>) -> Reply {
         let turn = self.pace.requests.check();
         let mut trace = Trace::new();
         let outcome = if let Err(too_soon) = turn {
@@ -236,7 +254,7 @@ impl HttpProvider {
                 body_sha256: None,
                 retry_after_s,
                 request_id: None,
-                calibration: None,
+                ..LookupStep::default()
             });
             LookupOutcome::Unreachable {
                 why: why.to_owned(),
@@ -254,7 +272,7 @@ impl HttpProvider {
             }
             outcome
         };
-        Evidence {
+        let evidence = Evidence {
             id: None,
             operator: query.operator.clone(),
             provider: self.declared.name.clone(),
@@ -262,6 +280,11 @@ impl HttpProvider {
             outcome,
             steps: trace.steps,
             disputed: None,
+        };
+        Reply {
+            evidence,
+            search: trace.search,
+            unconfirmed: trace.unconfirmed,
         }
     }
 
@@ -315,6 +338,6 @@ impl HttpProvider {
     pub async fn lookup(&self, query: &Query) -> Evidence {
         let adapter = self.adapter();
         let mut asking = self.asking(std::slice::from_ref(query), &adapter);
-        self.ask(query, &mut asking).await
+        self.ask(query, &mut asking).await.evidence
     }
 }

@@ -43,6 +43,7 @@ mod pace;
 mod page;
 mod read;
 mod refund_list;
+mod reply;
 mod requests;
 mod stored_id;
 mod template;
@@ -58,6 +59,7 @@ pub use http::{HttpProvider, OpenError};
 pub use inspect::Right;
 pub use optional::{Filter, Guarantee, NotOptional};
 pub use payments::calibration::probe::Inspected;
+pub use reply::{AttemptPeriod, Reply};
 
 /// The adapters that come with the console, by the name in `adapter = "…"`.
 pub const BUILT_IN: &[(&str, &str)] = &[

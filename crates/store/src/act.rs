@@ -387,6 +387,7 @@ mod tests {
                 retry_after_s: None,
                 request_id: None,
                 calibration: None,
+                order_search: None,
             }],
         }
     }

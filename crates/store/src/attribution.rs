@@ -10,11 +10,12 @@ use mapping::named_query::NamedQuery;
 use monitor::store_error::StoreError;
 use payments::calibration::probe::{self, PaidRow};
 use payments::environment::Environment;
-use payments::evidence::{Named, Observed, StoredBy};
+use payments::evidence::{Named, Observed, OrderLife, StoredBy};
 use payments::ids::{OrderId, PaymentId, ProviderAccount, ProviderName, ProviderRef};
 use payments::links::{LinkColumn, Links};
 use payments::policy::Policy;
 use payments::query::Query;
+use payments::time::{Instant, Seconds};
 
 /// How many paid rows are read, to choose the samples of a calibration from.
 const PAID_ROWS: i64 = 50;
@@ -53,11 +54,21 @@ struct SentNames {
     reference: Option<PaymentId>,
     order_code: Option<OrderId>,
     account: Option<ProviderAccount>,
+    began_at: Option<Instant>,
+    changed_at: Option<Instant>,
+}
+
+/// A query in the values that the provider was sent, and the times of its order's rows.
+#[derive(Debug, Clone)]
+pub struct SentQuery {
+    pub query: Query,
+    /// `None` if neither the query nor any row has a time.
+    pub life: Option<OrderLife>,
 }
 
 rows! {
     OwnerRow { nth, how, payment: "payment_id", order: "order_id" }
-    SentNames { nth, reference, order_code, account: "provider_account" }
+    SentNames { nth, reference, order_code, account: "provider_account", began_at, changed_at }
     PaidRow {
         id: "key", payment: "payment_id", reference, order: "order_id", order_code, provider_key, provider_ref,
         account: "provider_account", money: "amount", created_at, changed_at
@@ -74,11 +85,16 @@ impl PgStore {
         self.options.environment.as_ref()
     }
 
-    /// The recent paid payments that a provider is calibrated with.
-    pub async fn paid_samples(&self, provider: &ProviderName) -> Result<Vec<PaidRow>, StoreError> {
+    /// The newest paid payments of at least this age, which a provider is calibrated with.
+    pub async fn paid_samples(
+        &self,
+        provider: &ProviderName,
+        least_age: Seconds,
+    ) -> Result<Vec<PaidRow>, StoreError> {
         let given = [
             Given::Text(provider.as_str().to_owned()),
             Given::Int(PAID_ROWS),
+            Given::Int(i64::try_from(least_age.0).unwrap_or(i64::MAX)),
         ];
         Ok(probe::choose(self.ask(NamedQuery::Paid, &given).await?.0))
     }
@@ -89,15 +105,24 @@ impl PgStore {
         queries: &[Query],
         links: &Links,
     ) -> Result<Vec<Query>, StoreError> {
-        let mut sent = queries.to_vec();
         let payments = self.options.mapping.as_ref();
         let payments = payments.and_then(|mapping| mapping.tables.get(&Relation::Payments));
         if !payments.is_some_and(|table| table.has("provider_account"))
             && !links.has(LinkColumn::Reference)
             && !links.has(LinkColumn::OrderCode)
         {
-            return Ok(sent);
+            return Ok(queries.to_vec());
         }
+        let sent = self.as_sent_with_lives(queries, links).await?;
+        Ok(sent.into_iter().map(|one| one.query).collect())
+    }
+
+    /// Like [`Self::as_sent`], and reads the times of each payment's order too.
+    pub async fn as_sent_with_lives(
+        &self,
+        queries: &[Query],
+        links: &Links,
+    ) -> Result<Vec<SentQuery>, StoreError> {
         let asked = queries.iter().enumerate().map(|(n, query)| AskedPayment {
             n,
             payment: query.payment.as_ref(),
@@ -105,8 +130,13 @@ impl PgStore {
         });
         let given = [Given::json(&asked.collect::<Vec<_>>())];
         let (rows, _) = self.ask::<SentNames>(NamedQuery::SentNames, &given).await?;
+        let unchanged = |query: &Query| SentQuery {
+            query: query.clone(),
+            life: None,
+        };
+        let mut sent: Vec<SentQuery> = queries.iter().map(unchanged).collect();
         for names in rows {
-            let Some(query) = sent.get_mut(names.nth) else {
+            let Some(SentQuery { query, life }) = sent.get_mut(names.nth) else {
                 continue;
             };
             query.account = names.account;
@@ -116,6 +146,12 @@ impl PgStore {
             if links.has(LinkColumn::OrderCode) {
                 query.order = names.order_code;
             }
+            let first_use = query.window.map(|window| window.from);
+            let began_at = names.began_at.into_iter().chain(first_use).min();
+            *life = began_at.map(|began_at| OrderLife {
+                began_at,
+                changed_at: names.changed_at.unwrap_or(began_at),
+            });
         }
         Ok(sent)
     }

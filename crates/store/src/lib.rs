@@ -12,7 +12,7 @@ use tokio::time::Instant;
 
 mod act;
 mod approvals;
-mod attribution;
+pub mod attribution;
 pub mod background;
 mod batch;
 mod case;

@@ -53,7 +53,7 @@ rows! {
     Lease { until: "lease_until", holder: "lease_holder" }
     Candidate { id: "key", order: "order_id", payment: "payment_id", why, money: "amount", at, matched: "why" }
     PaymentRow { id: "key", payment: "payment_id", order: "order_id", method, account, provider_ref, state, money: "amount", created_at }
-    RowMatch { charge: "nth", tie, row, recorded_refunds }
+    RowMatch { charge: "nth", tie, row, recorded_refunds, placement }
     RowGroup { method, account, is_recent, oldest_unfinished }
     Environment { name, kind }
     Minute { requests, ok, conflict, mismatch, replayed, unavailable, failed }

@@ -431,6 +431,9 @@ pub struct RecordStep {
     /// The reason why the latest look-up failed, wholly or in part.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub unanswered: Option<String>,
+    /// How far the latest answered look-up has searched for the charges of the order.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub order_search: Option<payments::evidence::OrderSearch>,
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]

@@ -207,6 +207,7 @@ fn step(case: &Case, key: &KeyFile<'_>, context: &Context, now: Instant) -> Reco
             .iter()
             .max_by_key(|one| (one.started_at, one.id))
             .and_then(unanswered),
+        order_search: latest_answer(key).and_then(Evidence::order_search).cloned(),
         ..RecordStep::default()
     };
     let terms = terms(case, key, context);

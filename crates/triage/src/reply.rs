@@ -3,9 +3,9 @@
 
 use std::fmt::Write as _;
 
-use super::case::{Case, Charge, money};
+use super::case::{Case, Charge, RecordStep, money};
 use crate::verdict::{Confidence, Next, Note, Triage, Verdict};
-use payments::evidence::Class;
+use payments::evidence::{Class, OrderSearch};
 use payments::ids::ProviderRef;
 use payments::money::Money;
 use payments::time::{Instant, clock};
@@ -53,6 +53,16 @@ fn message(case: &Case, triage: &Triage) -> Message {
     let is_unproven = case.calibration.is_some()
         && triage.confidence != Confidence::High
         && triage.verdict != Verdict::ChargedTwice;
+    let is_limited = |step: &RecordStep| step.order_search == Some(OrderSearch::KnownAttempts);
+    let is_one_charge = triage.charges.len() == 1
+        && triage.note != Some(Note::Refunded)
+        && matches!(
+            (triage.verdict, triage.next),
+            (Verdict::ChargedOnce, Next::TellCustomer) | (Verdict::PaidNotRecorded, Next::Resume)
+        );
+    if listed && is_one_charge && case.steps.iter().any(is_limited) {
+        return Message::Found;
+    }
     if !listed
         || is_unproven
         || triage.confidence == Confidence::Low
@@ -159,7 +169,9 @@ fn paid(case: &Case, triage: &Triage) -> Option<Money> {
     if triage.verdict != Verdict::ChargedOnce {
         let same =
             parts.all(|other| other.as_ref() == Some(&first)) && reduced(case, triage).is_empty();
-        return (same && triage.confidence == Confidence::High).then_some(first);
+        let is_sure =
+            triage.confidence == Confidence::High || triage.verdict == Verdict::PaidNotRecorded;
+        return (same && is_sure).then_some(first);
     }
     let taken = parts.try_fold(first, |sum, part| sum.checked_add(&part?).ok())?;
     let left =

@@ -30,6 +30,7 @@ mod note;
 mod order;
 mod other_method;
 mod place;
+mod proof;
 mod report;
 mod report_evidence;
 mod same_purchase;

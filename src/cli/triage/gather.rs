@@ -8,12 +8,12 @@ use super::find::{Refused, choose_for_charge, find};
 use super::provider_id;
 use crate::cli::connect;
 use config::settings::Settings;
+use engine::account::Account;
 use engine::inquiry::{Inquiry, look_up};
 use payments::ids::RecordId;
 use payments::mask::Masks;
 use payments::policy::Context;
 use pgconnect::Variable;
-use provider::HttpProvider;
 use store::postgres::PgStore;
 use triage::case::{Case, LookupSummary};
 use triage::inquiry::{KeyFile, lookup_summary};
@@ -27,7 +27,7 @@ pub(super) struct Gathered {
     pub case: Case,
     pub triage: Triage,
     pub store: Arc<PgStore>,
-    pub providers: Vec<Arc<HttpProvider>>,
+    pub providers: Vec<Arc<Account>>,
     pub context: Context,
     /// A message for each look-up that failed or proved nothing.
     pub unanswered: Vec<String>,
@@ -73,7 +73,7 @@ pub(super) async fn gather(
     let store: Arc<PgStore> = Arc::new(store);
     let asks = args.lookup || args.refunds.is_some();
     let (providers, mut unanswered) = if asks {
-        connect::open_providers(settings, variable)
+        connect::open_accounts(settings, &store, variable)
     } else {
         Default::default()
     };

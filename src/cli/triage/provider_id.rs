@@ -3,9 +3,9 @@
 use std::sync::Arc;
 
 use super::find::Refused;
+use engine::account::Account;
 use engine::find_charge::{FoundCharge, find_charge};
 use payments::evidence::Class;
-use provider::HttpProvider;
 use store::postgres::PgStore;
 use triage::case::{Case, Charge, LookupResult, LookupSummary};
 use triage::search_term::provider_ids_in;
@@ -13,7 +13,7 @@ use triage::search_term::provider_ids_in;
 /// Returns the first charge in the text that a provider knows.
 pub(super) async fn find(
     store: &PgStore,
-    providers: &[Arc<HttpProvider>],
+    providers: &[Arc<Account>],
     what: &str,
 ) -> Result<Option<FoundCharge>, Refused> {
     for id in provider_ids_in(what) {

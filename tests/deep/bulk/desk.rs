@@ -50,12 +50,13 @@ impl Desk {
                 .into_iter()
                 .collect(),
         };
+        let in_memory = engine::account::Setup::in_memory(Arc::new(adapter), "demo", store.clone());
+        let provider = engine::account::Account::new(in_memory);
         let polling = poll::start(
             engine::observer::Observer::without_sources(store),
             Seconds(1),
             output.clone(),
         );
-        let provider: Arc<HttpProvider> = Arc::new(adapter);
         let (store, nudge) = (polling.store.clone(), Arc::clone(&polling.nudge));
         let hands = EffectRunner::new(store, vec![provider], context.clone(), nudge, output);
         let setup = Setup {

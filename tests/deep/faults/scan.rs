@@ -19,6 +19,7 @@ const WAY: &[&str] = &[
     "crates/store/src/poll/rules/one_record.rs",
     "crates/engine/src/look_up.rs",
     "crates/engine/src/ask_provider.rs",
+    "crates/engine/src/ask_provider/",
     "crates/engine/src/calibration.rs",
     "crates/store/src/act.rs",
     "crates/store/src/act/",
@@ -44,6 +45,26 @@ const WAY: &[&str] = &[
 
 /// Awaits that are no steps: file, what is awaited, and why not.
 const NO_STEPS: &[(&str, &str, &str)] = &[
+    (
+        "crates/engine/src/ask_provider.rs",
+        "load_once",
+        "reads the saved evidence, whose requests are steps",
+    ),
+    (
+        "crates/engine/src/ask_provider.rs",
+        "add",
+        "saves the evidence, which changes no payment",
+    ),
+    (
+        "crates/engine/src/ask_provider/order_search.rs",
+        "listing",
+        "runs steps of live reconciliation, whose requests are steps",
+    ),
+    (
+        "crates/provider/src/ask/prefetch.rs",
+        "collect",
+        "runs calls that lead on at the same time",
+    ),
     (
         "crates/engine/src/session.rs",
         "observe",

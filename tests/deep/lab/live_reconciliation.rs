@@ -8,8 +8,9 @@ use std::time::Duration;
 use demo::incident;
 use demo::traffic::TrafficRate;
 use demo::world::{World, WorldOptions};
+use engine::account::{Account, Setup};
 use engine::clock;
-use engine::live::{Cadence, Persistence, Reconciler, Setup};
+use engine::live::{Cadence, Persistence, Reconciler};
 use futures_util::StreamExt as _;
 use payments::ids::ProviderName;
 use payments::live::{Finding, FindingKind, Status};
@@ -64,17 +65,20 @@ async fn compared(
         },
     )
     .unwrap();
-    let mut reconciler = Reconciler::new(Setup {
-        provider: Arc::new(provider),
-        other_providers: Vec::new(),
-        policy: Policy {
-            compare_every: Seconds(0),
-            ..Policy::default()
-        },
-        databases: vec![("demo".to_owned(), Arc::new(store))],
-        persistence: Persistence::Memory,
-        cadence: Cadence::Once,
-    });
+    let mut reconciler = Reconciler::new(
+        Account::new(Setup {
+            provider: Arc::new(provider),
+            other_providers: Vec::new(),
+            policy: Policy {
+                compare_every: Seconds(0),
+                ..Policy::default()
+            },
+            databases: vec![("demo".to_owned(), Arc::new(store))],
+            persistence: Persistence::Memory,
+            unselected_databases: Vec::new(),
+        }),
+        Cadence::Once,
+    );
     let began = tokio::time::Instant::now();
     let found = loop {
         let summary = reconciler.update(clock::now().0).await.remove(0);

@@ -254,6 +254,11 @@ const ORDERS: Descriptions = &[
         "A version counter, which a resume raises when it writes the order.",
     ),
     (
+        "created_at",
+        "When the order, or its cart, was created. The search for its charges starts an hour \
+         before that, or before its first payment if this is not mapped.",
+    ),
+    (
         "paid",
         "The order is paid. A decision that waits for your service stays open until the \
          order has this state.",

@@ -5,6 +5,7 @@ use payments::evidence::{Evidence, LookupOutcome};
 use payments::ids::Operator;
 use payments::live::{ChargeId, PaymentRow, Problem, Round, RowResponse, RowSelection, RowToAsk};
 use payments::query::{DEFAULT_SEND_WINDOW, Query, Window};
+use provider::{AttemptPeriod, Reply};
 
 /// The number of paid rows that are also looked up without their stored id, until one is found.
 const REFERENCE_SAMPLES: usize = 2;
@@ -123,8 +124,8 @@ impl Worker<'_> {
                     continue;
                 }
             };
-            let results = Box::pin(self.provider.lookup_many(&sent)).await;
-            for (one, evidence) in own.into_iter().zip(results) {
+            let results = Box::pin(self.provider.lookup_many(&sent, AttemptPeriod::List)).await;
+            for (one, Reply { evidence, .. }) in own.into_iter().zip(results) {
                 round.count_requests(evidence.steps.len());
                 let response = self.response_of(&one.row, evidence);
                 responses.push((one, response));

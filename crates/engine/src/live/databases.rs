@@ -180,7 +180,8 @@ impl Databases {
                     if links.has(LinkColumn::OrderCode) || links.has(LinkColumn::Reference) {
                         store.attribute(piece, &links).await?;
                     }
-                    let found = matches_with_clock_check(&store, piece).await?;
+                    let mut found = matches_with_clock_check(&store, piece).await?;
+                    found.drop_collisions(piece, &links);
                     all.paid_once = found.paid_once;
                     all.rows.extend(found.rows.into_iter().map(|hit| RowMatch {
                         charge: first + hit.charge,

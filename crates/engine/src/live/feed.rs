@@ -98,7 +98,7 @@ impl Feed {
     }
 
     /// Adds each provider's reconciliation summary to a snapshot, and reports the mismatches as
-    /// violations of the built-in rules P1 to P5.
+    /// violations of the built-in rules P1 to P6.
     pub fn add_to(&self, snapshot: &mut Snapshot, unfinished: UnfinishedWindow) {
         snapshot.live = self.summaries();
         let rules = rule_reports(&snapshot.live, unfinished, snapshot.db_now);

@@ -52,7 +52,9 @@ impl Worker<'_> {
         match step {
             Step::Calibrate => Box::pin(self.calibrate(round)).await?,
             Step::ReadGroups => self.read_groups(round).await,
-            Step::List(stretch) => Box::pin(self.list(stretch, round)).await?,
+            Step::List(stretch) => {
+                Box::pin(self.list(stretch, round)).await?;
+            }
             Step::ListChanges(window) => self.list_changes(window, round).await?,
             Step::ReadOpenRows(Window { from, .. }) => {
                 let open = |store: Arc<_>| async move { PgStore::open_rows(&store, from).await };
@@ -103,7 +105,12 @@ impl Worker<'_> {
         round.take_groups(groups.await.into_iter().flatten().flatten().collect());
     }
 
-    async fn list(&mut self, wanted: Stretch, round: &mut Round<'_>) -> Result<(), Problem> {
+    /// Lists the newest part of a period, and returns that part.
+    pub async fn list(
+        &mut self,
+        wanted: Stretch,
+        round: &mut Round<'_>,
+    ) -> Result<Window, Problem> {
         let (window, mut paid) = self.newest_part(wanted.window).await;
         let slices = if self.provider.filters_by_time() {
             slices(window, &paid)
@@ -139,7 +146,7 @@ impl Worker<'_> {
             rows.take_if(|_| self.databases.problem_of(index).is_some());
         }
         round.listed(Stretch { window, ..wanted }, paid);
-        Ok(())
+        Ok(window)
     }
 
     async fn compare(

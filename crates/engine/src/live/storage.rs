@@ -5,7 +5,7 @@ use std::fs::{self, DirBuilder};
 use std::io::{self, Write as _};
 use std::os::unix::fs::DirBuilderExt as _;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use super::Persistence;
 use super::databases::Databases;
@@ -44,7 +44,7 @@ pub struct Storage {
     key: String,
     /// The key of release 0.2.0, which is read until a state has been stored under `key`.
     earlier_key: String,
-    last_error: Option<StorageError>,
+    last_error: Mutex<Option<StorageError>>,
 }
 
 impl Storage {
@@ -53,7 +53,7 @@ impl Storage {
             persistence,
             key: storage_key(KeyFormat::V2, provider, databases.stores()),
             earlier_key: storage_key(KeyFormat::V1, provider, databases.stores()),
-            last_error: None,
+            last_error: Mutex::default(),
         }
     }
 
@@ -64,7 +64,7 @@ impl Storage {
         if copies.is_empty() {
             copies = self.load_key(&self.earlier_key, databases).await;
         }
-        copies.sort_by_key(ReconciliationState::last_round);
+        copies.sort_by_key(ReconciliationState::revision);
         copies
     }
 
@@ -84,14 +84,14 @@ impl Storage {
         in_databases.chain(in_file).collect()
     }
 
-    pub async fn save(&mut self, databases: &Databases, state: &ReconciliationState) {
+    pub async fn save(&self, databases: &Databases, state: &ReconciliationState) {
         let Persistence::Stored { directory } = &self.persistence else {
             return;
         };
         if let Some(store) = databases.responding().next()
             && store.save_live_state(&self.key, state).await.is_ok()
         {
-            self.last_error = None;
+            *self.last_error() = None;
             return;
         }
         let written = directory
@@ -101,13 +101,19 @@ impl Storage {
                 write(directory, &file_name(&self.key), state)
                     .map_err(|error| StorageError::Io(directory.clone(), error))
             });
-        self.last_error = written.err();
+        *self.last_error() = written.err();
+    }
+
+    fn last_error(&self) -> MutexGuard<'_, Option<StorageError>> {
+        self.last_error
+            .lock()
+            .unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Returns a warning, without a full stop, if the reconciliation state could not be saved last
     /// time.
     pub fn warning(&self) -> Option<String> {
-        let error = self.last_error.as_ref()?;
+        let error = self.last_error().as_ref()?.to_string();
         Some(format!(
             "Every run lists all of the provider's charges again, because the progress of \
              live reconciliation cannot be stored ({error}). Set XDG_STATE_HOME to a \

@@ -119,6 +119,7 @@ fn from_report() -> LookupStep {
         retry_after_s: None,
         request_id: None,
         calibration: None,
+        order_search: None,
     }
 }
 

@@ -67,6 +67,10 @@ fn write(schema: &Schema, installed: Installed) -> Profile {
             .rules_off
             .retain(|(rule, _)| !ORDER_RULES.contains(&rule.id.as_str()));
     }
+    // Only Adyen's customers need it, so it is listed only where it runs.
+    profile
+        .rules_off
+        .retain(|(rule, _)| rule.id != payments::rule::EVENT_RULE);
     for file in &mut profile.rules {
         file.proof = file
             .proof

@@ -30,11 +30,13 @@ const WORDING: &[(&str, &str, &str, &str)] = &[
     ("I15", "key was refused although its retry was valid", "keys were refused although their retries were valid", ""),
     ("I17", "paid payment has no paid order", "paid payments have no paid order", ""),
     ("I18", "paid payment has an order of unknown status", "paid payments have orders of unknown status", ""),
+    ("I19", "capture or reversal in the provider's events differs from our payments", "captures or reversals in the provider's events differ from our payments", ""),
     ("P1", "charge is not recorded as paid in our database", "charges are not recorded as paid in our database", ""),
     ("P2", "extra charge was made for an order that is already paid", "extra charges were made for orders that are already paid", "too much"),
     ("P3", "paid payment has no charge of its amount", "paid payments have no charge of their amount", ""),
     ("P4", "refund or dispute differs from our database", "refunds or disputes differ from our database", ""),
     ("P5", "paid payment has an id that the provider does not know", "paid payments have ids that the provider does not know", ""),
+    ("P6", "hold on a placed order expires within a day", "holds on placed orders expire within a day", ""),
 ];
 
 pub(super) fn alarms(snapshot: &Snapshot) -> Vec<Alarm> {

@@ -129,10 +129,19 @@ impl Observed {
     /// Whether one person may have made both charges. Only different customers or cards at the provider rule that out,
     /// and an equal customer or card outweighs the other.
     pub fn may_be_same_payer_as(&self, other: &Self) -> bool {
+        self.compare_payer(other).unwrap_or(true)
+    }
+
+    /// Whether the provider shows the same customer or card on both charges.
+    pub fn has_same_payer_as(&self, other: &Self) -> bool {
+        self.compare_payer(other).unwrap_or(false)
+    }
+
+    fn compare_payer(&self, other: &Self) -> Option<bool> {
         let equal =
             |one: &Option<String>, other: &Option<String>| Some(one.as_ref()? == other.as_ref()?);
         let customer = equal(&self.details.customer, &other.details.customer);
         let card = equal(&self.details.card, &other.details.card);
-        customer.max(card).unwrap_or(true)
+        customer.max(card)
     }
 }

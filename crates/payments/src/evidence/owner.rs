@@ -5,7 +5,7 @@ use super::super::ids::{OrderId, PaymentId};
 use super::super::record::{RecordDetail, Sibling};
 use super::super::spelling::{Spelling, same_order};
 use super::super::terms::KeyOwner;
-use super::Observed;
+use super::{Observed, StoredBy};
 
 /// The owner of a charge, according to the ids on it.
 #[derive(Debug, Clone, PartialEq, Eq, Hash)]
@@ -38,10 +38,12 @@ impl Observed {
     pub fn owner(&self, detail: &RecordDetail) -> ChargeOwner {
         let by_order = self.named_order(detail);
         let ours = self.ours(detail);
-        if ours.is_none()
-            && let Some(owner) = self.stored_elsewhere(detail, by_order.as_ref())
-        {
-            return owner;
+        if let Some(theirs) = self.stored_elsewhere(detail) {
+            let by_order = by_order.filter(|(spelling, _)| *spelling != Spelling::Other);
+            return match ours.or(by_order.map(|(_, order)| order)) {
+                Some(ours) => ChargeOwner::Contested { ours, theirs },
+                None => ChargeOwner::Another { theirs },
+            };
         }
         match (ours, self.named_payment(detail), &by_order) {
             (Some(ours), Some((_, theirs)), _) => ChargeOwner::Contested { ours, theirs },
@@ -76,29 +78,17 @@ impl Observed {
                 .any(|id| self.is(id))
     }
 
-    /// The owner of a charge whose id a payment of another order stores.
-    fn stored_elsewhere(
-        &self,
-        detail: &RecordDetail,
-        by_order: Option<&(Spelling, String)>,
-    ) -> Option<ChargeOwner> {
+    /// Names the payment that stores the charge, if only payments of other orders do.
+    fn stored_elsewhere(&self, detail: &RecordDetail) -> Option<String> {
         let stored_by = &self.details.stored_by;
+        let record = &detail.record;
+        let is_of_order = |row: &StoredBy| {
+            is_ours(&row.payment, detail) || (record.order.is_some() && row.order == record.order)
+        };
+        let is_stored_here = record.provider_ref.as_ref().is_some_and(|id| self.is(id));
         let first = stored_by.first()?;
-        let order = &detail.record.order;
-        if stored_by
-            .iter()
-            .any(|row| is_ours(&row.payment, detail) || (order.is_some() && row.order == *order))
-        {
-            return None;
-        }
-        let theirs = format!("payment {}", first.payment);
-        Some(match by_order {
-            Some((Spelling::Same | Spelling::Similar, ours)) => ChargeOwner::Contested {
-                ours: ours.clone(),
-                theirs,
-            },
-            Some((Spelling::Other, _)) | None => ChargeOwner::Another { theirs },
-        })
+        (!is_stored_here && !stored_by.iter().any(is_of_order))
+            .then(|| format!("payment {}", first.payment))
     }
 
     /// Returns the id of this payment that the charge carries, if any.

@@ -16,8 +16,10 @@ pub struct Capabilities {
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub struct ListTerms {
-    /// How long a charge may take to appear.
+    /// How far the list is always behind. Its newer part is not asked for.
     pub lag: Seconds,
+    /// How long a charge may take to appear in a list that is not strongly consistent.
+    pub index_delay: Seconds,
     /// How far back the list may be read, if that is limited.
     pub history: Option<Seconds>,
     pub items: ListItems,
@@ -36,6 +38,13 @@ pub enum ListItems {
 pub enum SelectedBy {
     Creation,
     LastUpdate,
+}
+
+impl ListTerms {
+    /// Returns the age from which every charge is in the list.
+    pub fn longest_delay(self) -> Seconds {
+        self.lag.max(self.index_delay)
+    }
 }
 
 impl Capabilities {

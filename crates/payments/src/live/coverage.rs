@@ -48,6 +48,17 @@ impl Coverage {
         length(wanted.from, wanted.to) - self.0.iter().map(overlap).sum::<TimeDelta>()
     }
 
+    /// Returns the parts of `wanted` that are not covered, newest first.
+    pub fn gaps(&self, wanted: Window) -> Vec<Window> {
+        let before = |gap: &Window| {
+            self.newest_gap(Window {
+                from: wanted.from,
+                to: gap.from,
+            })
+        };
+        std::iter::successors(self.newest_gap(wanted), before).collect()
+    }
+
     /// Returns the newest part of `wanted` that is not covered.
     pub fn newest_gap(&self, wanted: Window) -> Option<Window> {
         let mut gap = wanted;
@@ -60,6 +71,20 @@ impl Coverage {
         }
         (gap.from < gap.to).then_some(gap)
     }
+}
+
+/// Joins the windows that touch, and returns them newest first.
+pub fn union(windows: impl IntoIterator<Item = Window>) -> Vec<Window> {
+    let mut windows: Vec<Window> = windows.into_iter().collect();
+    windows.sort_by_key(|window| std::cmp::Reverse(window.to));
+    windows.dedup_by(|older, newer| {
+        let touches = newer.from <= older.to;
+        if touches {
+            newer.from = newer.from.min(older.from);
+        }
+        touches
+    });
+    windows
 }
 
 /// Everything up to `to`.

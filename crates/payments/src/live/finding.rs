@@ -33,6 +33,10 @@ pub enum FindingKind {
     OtherCharge,
     /// The provider does not know the id that a paid row stores.
     UnknownId,
+    /// A placed order has an uncaptured hold that expires within a day.
+    HoldExpiring,
+    /// The hold of a placed order has ended without a capture.
+    HoldLapsed,
 }
 
 impl FindingKind {
@@ -49,6 +53,8 @@ impl FindingKind {
             Self::NotRefunded => "marked refunded and not refunded",
             Self::OtherCharge => "paid by another charge",
             Self::UnknownId => "with an unknown id",
+            Self::HoldExpiring => "with a hold that expires soon",
+            Self::HoldLapsed => "with a lapsed hold",
         }
     }
 
@@ -57,13 +63,14 @@ impl FindingKind {
         match self {
             Self::NotRecorded => "P1",
             Self::ChargedTwice => "P2",
-            Self::NotCharged | Self::OtherAmount => "P3",
+            Self::NotCharged | Self::OtherAmount | Self::HoldLapsed => "P3",
             Self::Refunded
             | Self::Disputed
             | Self::ChargedBack
             | Self::NotRefunded
             | Self::OtherCharge => "P4",
             Self::UnknownId => "P5",
+            Self::HoldExpiring => "P6",
         }
     }
 }

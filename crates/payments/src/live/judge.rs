@@ -11,6 +11,8 @@ use crate::ids::{PaymentId, ProviderName, ProviderRef};
 use crate::money::Money;
 use crate::time::Instant;
 
+mod holds;
+
 /// The largest amount, in minor units, that counts as a card verification when the order has
 /// another charge at least ten times as large.
 const VERIFICATION: i64 = 200;
@@ -123,6 +125,7 @@ pub(super) enum Outcome {
         purchase: Option<Purchase>,
         finding: Option<Finding>,
         may_pay: Vec<PaymentId>,
+        is_placed_hold: bool,
     },
 }
 
@@ -225,6 +228,7 @@ impl Judge<'_> {
             purchase: None,
             finding,
             may_pay: Vec::new(),
+            is_placed_hold: false,
         }
     }
 
@@ -263,6 +267,11 @@ impl Judge<'_> {
             .map(|one| self.disagreement(purchase, one, &members))
             .collect();
         merge_replaced_charge(&members, &mut disagreements);
+        for (one, disagreement) in members.iter().zip(&mut disagreements) {
+            if disagreement.is_none() {
+                *disagreement = holds::disagreement(one, &members, rows, self.now);
+            }
+        }
 
         let may_pay = |one: &Member<'_>| -> Vec<PaymentId> {
             let is_open = one.charge.holds_money() || one.charge.is_under_way();
@@ -282,6 +291,7 @@ impl Judge<'_> {
                     purchase: Some(purchase.clone()),
                     finding: disagreement.map(|what| self.finding(one.charge, Some(row), what)),
                     may_pay: may_pay(one),
+                    is_placed_hold: holds::is_placed(one, rows),
                 }
             } else {
                 Outcome::Agrees

@@ -28,6 +28,10 @@ impl ListedIds {
         self.0.is_empty()
     }
 
+    pub fn has(&self, charge: &Observed) -> bool {
+        ids_of(charge).any(|id| self.contains(id))
+    }
+
     fn contains(&self, id: &ProviderRef) -> bool {
         self.0.contains(&hash(id))
     }
@@ -62,7 +66,7 @@ impl ListCheck {
         let Some(created) = charge.created_at else {
             return;
         };
-        if self.0.len() >= MOST_EXPECTED || ids_of(charge).any(|id| seen.contains(id)) {
+        if self.0.len() >= MOST_EXPECTED || seen.has(charge) {
             return;
         }
         let paid = charge.details.paid_at.unwrap_or(created);

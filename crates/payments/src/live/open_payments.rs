@@ -4,18 +4,26 @@ use std::collections::BTreeSet;
 
 use serde::{Deserialize, Serialize};
 
+use super::tracked::Tracked;
 use crate::ids::PaymentId;
 use crate::money::Totals;
 use crate::time::Instant;
 
 /// The amount and time of a charge that took money or still may, and whose ids match no row.
-#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
-pub struct UnattributedAmount {
-    pub amount: i64,
-    pub at: Instant,
+#[derive(Debug, Clone, Copy)]
+pub(super) struct UnattributedAmount {
+    amount: i64,
+    at: Instant,
 }
 
 impl UnattributedAmount {
+    pub(super) fn of(charge: &Tracked) -> Self {
+        Self {
+            amount: charge.charge.money.amount,
+            at: charge.made_at(),
+        }
+    }
+
     /// Names the payments that it may have paid as `AMOUNT:DAY`: those of its amount, or of none, that were made on its day or the day
     /// before. Days are counted from 1970.
     pub(super) fn keys(self) -> impl Iterator<Item = String> {
@@ -43,7 +51,8 @@ pub struct OpenPayments {
     pub except: BTreeSet<PaymentId>,
     /// The `AMOUNT:DAY` keys of unattributed charges. A payment that matches one is not abandoned.
     pub unattributed: BTreeSet<String>,
-    /// Payments whose charge the provider is still processing, such as a direct debit.
+    /// Payments whose charge the provider is still processing, such as a direct debit, or holds for a
+    /// placed order.
     pub processing: BTreeSet<PaymentId>,
     /// Methods that involve no provider.
     pub offline_methods: BTreeSet<String>,

@@ -2,17 +2,19 @@
 //! state.
 
 mod by_row;
+mod for_look_up;
 
 use std::collections::{BTreeMap, BTreeSet};
 
 use super::asked_rows::{RowSelection, RowToAsk};
+use super::charge_evidence::{Question, settled_end};
 use super::coverage::{self, Coverage};
 use super::judge::{Owned, Owner, owners};
 use super::list_check::{ListCheck, ListedIds, ids_of};
-use super::open_payments::UnattributedAmount;
-use super::rows::{Matches, PaymentRow, RowGroup, RowState, Tie};
+use super::rows::{Matches, PaymentRow, Placement, RowGroup, RowState, Tie};
 use super::state::{
-    Backlog, FilterCheck, MOST_TRACKED, Pass, Phase, Problem, ReconciliationState, Resolved, Scope,
+    BUSY_PASS, Backlog, FilterCheck, MOST_TRACKED, Pass, Phase, Problem, ReconciliationState,
+    Resolved, Scope,
 };
 use super::tracked::{ChargeId, Presence, Purchase, Source, Tracked};
 use crate::calibration::{Calibration, CalibrationReport};
@@ -25,10 +27,9 @@ use crate::time::{Instant, Seconds};
 /// A charge can appear in a list late, and clocks differ, so the newest minutes are listed again.
 pub(super) const OVERLAP: Seconds = Seconds(600);
 
-/// The shorter overlap of a shop whose window takes more than [`BUSY_PASS`] requests. Ten minutes
-/// of its charges would be hundreds of pages in every round.
+/// The shorter overlap of a busy shop. Ten minutes of its charges would be hundreds of pages in every
+/// round.
 const BUSY_OVERLAP: Seconds = Seconds(120);
-const BUSY_PASS: usize = 300;
 
 /// How often the whole window is listed again. A window that needs no more requests per account
 /// than its newest minutes would is listed in full in every round.
@@ -49,8 +50,8 @@ const MOST_RESOLVED: usize = 10_000;
 const READ_AGAIN: usize = 10;
 const OPEN_IDS: usize = 8;
 
-/// With more old charges than this that may have paid an open payment, older payments are not called abandoned.
-const MOST_OLD_UNATTRIBUTED: usize = 1_000;
+/// How often an attempt from before the window is read again while the customer can still pay it.
+const PAYABLE_EVERY: Seconds = Seconds(86_400);
 
 /// A charge as the provider returned it.
 #[derive(Debug, Clone)]
@@ -123,13 +124,17 @@ pub struct Round<'r> {
     /// Whether the whole window had been listed before this round, and is not listed again in it.
     is_pass_over: bool,
     listed: Coverage,
+    /// The listed periods that are not part of the evidence yet.
+    periods: Vec<Window>,
     listed_ids: ListedIds,
+    /// The number of listed charges that belong to our rows. One calibrates the list.
+    listed_ours: usize,
     /// The ids on paid rows that matched no listed charge.
     unmatched: BTreeSet<ProviderRef>,
     /// The paid rows that a charge of this round has matched, with their times. A row is forgotten
     /// once its time has been compared.
     matched: BTreeMap<(usize, PaymentId), Instant>,
-    /// Paid rows that store the id of a declined attempt. A later attempt with the same id may have succeeded.
+    /// Paid or authorised rows that store the id of a declined attempt. A later attempt with the same id may have succeeded.
     paid_with_declined_id: Vec<(usize, PaymentRow)>,
     /// Charges that seem to pay a row that stores no id. A second one for the same purchase makes both a finding.
     assumed: BTreeMap<Purchase, Tracked>,
@@ -187,7 +192,9 @@ impl<'r> Round<'r> {
             is_stalled: false,
             is_pass_over,
             listed: Coverage::default(),
+            periods: Vec::new(),
             listed_ids: ListedIds::default(),
+            listed_ours: 0,
             unmatched: BTreeSet::new(),
             matched: BTreeMap::new(),
             paid_with_declined_id: Vec::new(),
@@ -295,7 +302,7 @@ impl<'r> Round<'r> {
         if let Calibration::Failed { why } = report.calibration {
             return Err(Problem::Calibration { why });
         }
-        self.state.calibration = Some(report);
+        self.state.take_calibration(report);
         self.stage = Stage::Groups;
         Ok(())
     }
@@ -343,10 +350,14 @@ impl<'r> Round<'r> {
         let owners = owners(page.len(), databases);
         for (listed, owner) in page.into_iter().zip(owners) {
             self.listed_ids.add(&listed.charge);
-            let charge = Tracked::new(listed.charge, account.cloned(), self.now);
+            let mut charge = Tracked::new(listed.charge, account.cloned(), self.now);
             let is_stored =
                 matches!(&owner, Owner::Purchase(owned) if owned.best.tie == Tie::Stored);
             let is_accepted = self.scope.filter.accepts(&listed.fields);
+            charge.is_filtered = !is_accepted;
+            self.state.evidence.note(&charge, &owner);
+            self.listed_ours +=
+                usize::from(matches!(owner, Owner::Purchase(_) | Owner::SomePaidRow));
             if is_stored && is_accepted {
                 self.state.filter_check = FilterCheck::AcceptsSome;
             } else if is_stored && self.state.filter_check == FilterCheck::NoneSeen {
@@ -371,13 +382,7 @@ impl<'r> Round<'r> {
                     self.take_unpaid(&charge, &owner);
                 }
                 (Purpose::Compare, Owner::Purchase(owned)) => self.take_owned(charge, &owned),
-                (Purpose::Compare, Owner::Nobody) => {
-                    // A list by last update shows an old charge here, and not in its own period.
-                    if charge.made_at() < self.window().from {
-                        self.take_old(charge.clone(), &Owner::Nobody);
-                    }
-                    self.track(charge);
-                }
+                (Purpose::Compare, Owner::Nobody) => self.track(charge),
                 (Purpose::Compare, Owner::NotKnown | Owner::SomePaidRow) => {
                     if self.state.tracked.contains_key(charge.id()) {
                         self.track(charge);
@@ -426,32 +431,26 @@ impl<'r> Round<'r> {
             }
         } else if let Owner::Purchase(owned) = owner
             && owned.best.tie == Tie::Stored
-            && owned.best.row.state == RowState::Paid
+            && (owned.best.row.state == RowState::Paid
+                || owned.best.placement == Placement::HoldRecorded)
         {
             let row = (owned.purchase.database(), owned.best.row.clone());
             self.paid_with_declined_id.push(row);
         }
     }
 
+    /// Tracks a charge from before the window if it may have paid an unfinished payment.
     fn take_old(&mut self, charge: Tracked, owner: &Owner<'_>) {
-        if !charge.holds_money() && !charge.is_under_way() {
+        let Owner::Purchase(owned) = owner else {
             return;
-        }
-        match owner {
-            Owner::Purchase(owned) => {
-                let is_recorded = owned.best.tie == Tie::Stored && owned.best.row.was_paid();
-                let mut states = owned.rows.iter().map(|hit| hit.row.state);
-                if !is_recorded && states.any(|state| state == RowState::Unfinished) {
-                    self.track(charge);
-                }
-            }
-            Owner::Nobody => {
-                self.state.old_unattributed.insert(UnattributedAmount {
-                    amount: charge.charge.money.amount,
-                    at: charge.made_at(),
-                });
-            }
-            Owner::NotKnown | Owner::SomePaidRow => {}
+        };
+        let is_recorded = owned.best.tie == Tie::Stored && owned.best.row.was_paid();
+        let mut states = owned.rows.iter().map(|hit| hit.row.state);
+        if (charge.holds_money() || charge.is_under_way())
+            && !is_recorded
+            && states.any(|state| state == RowState::Unfinished)
+        {
+            self.track(charge);
         }
     }
 
@@ -530,11 +529,52 @@ impl<'r> Round<'r> {
         self.listed.add(stretch.window);
         self.state.covered.add(stretch.window);
         self.state.pass.covered.add(stretch.window);
-        if self.state.old_unattributed.len() > MOST_OLD_UNATTRIBUTED {
-            // Giving up leaves the older open payments in the alarm.
-            self.state.old_unattributed.clear();
-            self.state.history_from = Some(self.window().from);
+        self.periods.push(stretch.window);
+    }
+
+    /// Adds the listed periods to the evidence, without the ends in which charges may still appear.
+    /// Nothing is added while a charge that was read by its id is missing from the list.
+    pub fn settle_periods(&mut self) {
+        self.check_list(self.window());
+        let periods = std::mem::take(&mut self.periods);
+        if self.state.list_check.missing().is_some() {
+            return self.state.evidence.distrust_list();
         }
+        if self.listed_ours > 0 {
+            self.state
+                .evidence
+                .note_calibrated(Question::List, self.now);
+        }
+        let list = self.scope.capabilities.list;
+        for account in self.state.accounts(self.scope) {
+            for window in &periods {
+                let to = settled_end(*window, self.now, list);
+                let settled = Window { to, ..*window };
+                let evidence = &mut self.state.evidence;
+                evidence.note_listed(account.as_ref(), settled, self.now);
+            }
+        }
+        self.state.evidence.trim(self.now);
+    }
+
+    /// Compares the charges that were read by id with those that this round has listed.
+    fn check_list(&mut self, window: Window) {
+        if self.scope.capabilities.selects_by_update() && !self.listed_ids.is_empty() {
+            // An update moves a charge out of its period, so only an empty list is suspect.
+            self.state.list_check = ListCheck::default();
+        }
+        let check = &mut self.state.list_check;
+        check.update(window, &self.listed, &self.listed_ids);
+    }
+
+    fn list_problem(&self) -> Option<Problem> {
+        self.state.list_check.missing().map(|id| Problem::Calibration {
+            why: format!(
+                "the provider knows the charge {id} but does not list it, so the list may cover \
+                 another location or account. Check `list_parameters` in [providers.{}]",
+                self.scope.provider
+            ),
+        })
     }
 
     fn recent_class(&self, id: &ProviderRef) -> Option<Class> {
@@ -590,13 +630,21 @@ impl<'r> Round<'r> {
         let mut stale: Vec<&Tracked> = kept.filter(|one| one.is_stale(self.now)).collect();
         stale.sort_by_key(|one| one.read_at);
         optional.extend(stale.iter().take(READ_AGAIN).map(|one| one.charge_id()));
+        // No pass lists an attempt from before the window again, and a bank transfer may still pay it.
+        let is_due = |one: &&Tracked| {
+            one.charge.class == Class::Open
+                && one.made_at() < self.window().from
+                && PAYABLE_EVERY.after(one.read_at) <= self.now
+        };
+        let payable = self.state.evidence.open_charges().filter(is_due);
+        optional.extend(payable.take(READ_AGAIN).map(Tracked::charge_id));
         self.optional = optional;
     }
 
     /// Notes that the list has to show a charge that was read by `id`, if a paid row stores that id.
     pub fn expect_in_list(&mut self, id: &ProviderRef, charge: &Observed) {
-        if self.unmatched.remove(id) && charge.class == Class::Succeeded {
-            self.state.list_check.add(charge, &self.listed_ids);
+        if self.unmatched.remove(id) {
+            self.expect_found(charge);
         }
     }
 
@@ -610,6 +658,7 @@ impl<'r> Round<'r> {
             return self.take_charge(asked, None);
         }
         self.optional.retain(|one| *one != asked);
+        self.state.evidence.postpone(&asked.id, self.now);
         self.state.tracked.remove(&asked.id);
         let resolved = Resolved {
             charge: asked.id.clone(),
@@ -624,6 +673,7 @@ impl<'r> Round<'r> {
         self.state.unread.remove(&asked);
         self.optional.retain(|one| *one != asked);
         let Some(mut listed) = found else {
+            self.state.evidence.postpone(&asked.id, self.now);
             // A charge that the provider has shown does not end because its id cannot be read.
             if self.scope.capabilities.is_abridged()
                 && let Some(kept) = self.state.tracked.get_mut(&asked.id)
@@ -672,8 +722,10 @@ impl<'r> Round<'r> {
     }
 
     /// Ends the round, whether all steps were done, the time ran out, or a step failed.
-    pub fn finish(self, problem: Option<Problem>) {
+    pub fn finish(mut self, problem: Option<Problem>) {
         let window = self.window();
+        self.settle_periods();
+        let wrong_list = self.list_problem();
         let state = self.state;
         let is_complete = state.covered.newest_gap(window).is_none()
             && state.unread.is_empty()
@@ -684,20 +736,6 @@ impl<'r> Round<'r> {
             }),
             FilterCheck::NoneSeen | FilterCheck::AcceptsSome => None,
         };
-        if self.scope.capabilities.selects_by_update() && !self.listed_ids.is_empty() {
-            // An update moves a charge out of its period, so only an empty list is suspect.
-            state.list_check = ListCheck::default();
-        }
-        state
-            .list_check
-            .update(window, &self.listed, &self.listed_ids);
-        let wrong_list = state.list_check.missing().map(|id| Problem::Calibration {
-            why: format!(
-                "the provider knows the charge {id} but does not list it, so the list may cover \
-                 another location or account. Check `list_parameters` in [providers.{}]",
-                self.scope.provider
-            ),
-        });
         state.phase = match problem.or(self.row_failure).or(wrong_filter).or(wrong_list) {
             Some(problem) => Phase::Blocked(problem),
             None if is_complete => Phase::Current,

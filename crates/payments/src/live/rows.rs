@@ -1,8 +1,12 @@
 //! Our side of the comparison: payment rows, and the ids that tie them to charges.
 
+use std::collections::BTreeSet;
+
 use serde::{Deserialize, Serialize};
 
+use crate::evidence::{Observed, OrderLife};
 use crate::ids::{OrderId, PaymentId, ProviderAccount, ProviderRef, RecordId};
+use crate::links::Links;
 use crate::money::Money;
 use crate::time::Instant;
 
@@ -59,6 +63,19 @@ pub struct RowMatch {
     pub row: PaymentRow,
     /// What the row's refunds in our database add up to, in minor units. It is read for refunded charges only.
     pub recorded_refunds: i64,
+    pub placement: Placement,
+}
+
+/// Whether the application has gone on with an order whose payment is unfinished, as shops do that
+/// capture when they ship.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, strum::EnumString)]
+#[strum(serialize_all = "snake_case")]
+pub enum Placement {
+    /// The payment is finished, or nothing shows that its order was placed.
+    None,
+    OrderPlaced,
+    /// The payment's own status says that it is authorised, and its order is no cart.
+    HoldRecorded,
 }
 
 /// The rows that one database has for some charges.
@@ -67,6 +84,33 @@ pub struct Matches {
     pub rows: Vec<RowMatch>,
     /// Whether each order is paid only once, so that a second charge is a duplicate.
     pub paid_once: bool,
+}
+
+impl Matches {
+    /// Removes the rows that a charge names only by a row number, if it is older than all of them.
+    /// Row numbers of different tables and applications collide.
+    pub fn drop_collisions(&mut self, charges: &[Observed], links: &Links) {
+        let mut collisions = BTreeSet::new();
+        for hits in self.rows.chunk_by(|one, next| one.charge == next.charge) {
+            let (Some(first), Some(began_at)) = (
+                hits.first(),
+                hits.iter().map(|hit| hit.row.created_at).min(),
+            ) else {
+                continue;
+            };
+            let life = OrderLife {
+                began_at,
+                changed_at: began_at,
+            };
+            let collides = charges.get(first.charge).is_some_and(|charge| {
+                charge.has_only_row_numbers(links) && charge.is_older_than(life)
+            });
+            if collides && hits.iter().all(|hit| hit.tie != Tie::Stored) {
+                collisions.insert(first.charge);
+            }
+        }
+        self.rows.retain(|hit| !collisions.contains(&hit.charge));
+    }
 }
 
 /// Rows of one payment method on one provider account: those of the window, and all unfinished ones.

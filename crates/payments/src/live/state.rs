@@ -12,10 +12,11 @@ use serde::{Deserialize, Serialize};
 
 use super::asked_rows::AskedRows;
 use super::capabilities::{Capabilities, Gap};
+use super::charge_evidence::ChargeEvidence;
 use super::coverage::Coverage;
 use super::filter::ChargeFilter;
 use super::finding::{Finding, FindingKey};
-use super::judge::{Judge, Outcome};
+use super::judge::{Judge, Outcome, owners};
 use super::list_check::ListCheck;
 use super::open_payments::{OpenPayments, UnattributedAmount};
 use super::rows::{Matches, RowGroup, is_offline};
@@ -27,8 +28,11 @@ use crate::ids::{ProviderAccount, ProviderName, ProviderRef};
 use crate::query::Window;
 use crate::time::{Instant, Seconds};
 
-/// The version of the stored form. A state of another version is not read, and the window is compared anew.
-const VERSION: u32 = 1;
+/// The version of the stored form. An earlier state brings its findings, and a later one is not read.
+const VERSION: u32 = 2;
+
+/// A shop whose window takes more list requests than this has more than a page of charges an hour.
+pub(super) const BUSY_PASS: usize = 300;
 
 /// With more charges than this that disagree or are not final, no more are listed.
 pub const MOST_TRACKED: usize = 20_000;
@@ -176,11 +180,11 @@ pub struct ReconciliationState {
     pub(super) learned_methods: BTreeSet<String>,
     pub(super) groups: Vec<RowGroup>,
     pub(super) filter_check: FilterCheck,
-    /// Charges from before the window that may have paid an open payment.
-    pub(super) old_unattributed: BTreeSet<UnattributedAmount>,
-    /// Set when `old_unattributed` grew too large. Open payments from before this time never count
-    /// as abandoned.
-    pub(super) history_from: Option<Instant>,
+    #[serde(default)]
+    pub(super) evidence: ChargeEvidence,
+    /// When a look-up last added to the evidence.
+    #[serde(default)]
+    added_at: Option<Instant>,
     #[serde(default, skip_serializing_if = "ListCheck::is_empty")]
     pub(super) list_check: ListCheck,
     /// The names of the lists of refunds or disputes that could not be read last time.
@@ -199,16 +203,69 @@ impl ReconciliationState {
         }
     }
 
-    /// Continues from a stored state if it is usable and newer. After a change of settings only its findings are taken.
+    /// Continues from a stored state if it is usable and newer. After an upgrade or a change of
+    /// settings only its findings are taken.
     pub fn adopt(&mut self, stored: Self, scope: &Scope, now: Instant) {
-        let is_newer = self.round_at < stored.round_at && stored.round_at <= Some(EARLY.after(now));
-        if stored.version != VERSION || !is_newer {
+        let is_newer = self.revision() < stored.revision()
+            && stored.round_at.max(stored.added_at) <= Some(EARLY.after(now));
+        if stored.version > VERSION || !is_newer {
             return;
         }
-        if stored.settings == scope.settings {
+        if stored.version == VERSION && stored.settings == scope.settings {
             *self = stored;
         } else if self.round_at.is_none() {
             self.tracked = stored.tracked;
+        }
+    }
+
+    /// Returns a value that orders copies of the state from the oldest to the newest.
+    pub fn revision(&self) -> (Option<Instant>, Option<Instant>) {
+        (self.round_at, self.added_at)
+    }
+
+    pub fn evidence(&self) -> &ChargeEvidence {
+        &self.evidence
+    }
+
+    /// Adds what a look-up has learned.
+    pub fn add_evidence(&mut self, more: &ChargeEvidence, scope: &Scope, now: Instant) {
+        self.evidence
+            .add_settled(more, scope.capabilities.list, now);
+        self.added_at = Some(now);
+    }
+
+    /// Keeps a calibration that did not fail. With other links, the charges that were listed would
+    /// have been read differently, so everything is listed again.
+    pub fn take_calibration(&mut self, report: CalibrationReport) {
+        if matches!(report.calibration, Calibration::Failed { .. }) {
+            return;
+        }
+        let before = self.calibration.as_ref();
+        if before.is_some_and(|before| before.links != report.links) {
+            self.evidence = ChargeEvidence::default();
+            self.covered.clip(super::coverage::until(Instant::MIN_UTC));
+        }
+        self.calibration = Some(report);
+    }
+
+    /// Whether an hour of the shop's charges fills more than a page of the provider's list.
+    pub fn is_busy(&self) -> bool {
+        self.pass.requests > BUSY_PASS
+    }
+
+    /// Returns an empty state in which a look-up can list one account with [`super::Round`].
+    #[must_use]
+    pub fn for_listing(&self, scope: &Scope, account: Option<ProviderAccount>) -> Self {
+        Self {
+            resolved: self.resolved.clone(),
+            learned_methods: self.learned_methods.clone(),
+            groups: vec![RowGroup {
+                method: scope.provider.as_str().to_lowercase(),
+                account,
+                is_recent: true,
+                oldest_unfinished: None,
+            }],
+            ..Self::new(scope)
         }
     }
 
@@ -312,7 +369,7 @@ impl ReconciliationState {
             .filter(|group| self.is_ours(scope, &group.method) && accounts.contains(&group.account))
             .filter_map(|group| group.oldest_unfinished)
             .min()
-            .filter(|_| self.is_confirmed() && self.history_from.is_none())?;
+            .filter(|_| self.is_confirmed() && self.evidence.forgotten_until().is_none())?;
         Some(Window {
             from: super::round::OVERLAP
                 .before(oldest)
@@ -359,6 +416,11 @@ impl ReconciliationState {
         };
         let charges: Vec<&Tracked> = self.tracked.values().collect();
         let mut judgement = judge.judge(&charges, databases);
+        for (charge, owner) in charges.iter().zip(owners(charges.len(), databases)) {
+            if charge.presence == Presence::Found {
+                self.evidence.note(charge, &owner);
+            }
+        }
         let mut indexes = 0..;
         self.tracked.retain(|_, one| {
             let outcome = indexes.next().and_then(|at| judgement.outcomes.remove(&at));
@@ -375,10 +437,12 @@ impl ReconciliationState {
                     purchase,
                     finding,
                     may_pay,
+                    is_placed_hold,
                 }) => {
                     one.purchase = purchase;
                     one.finding = finding;
                     one.may_pay = may_pay;
+                    one.is_placed_hold = is_placed_hold;
                 }
             }
             true
@@ -394,17 +458,21 @@ impl ReconciliationState {
         self.tracked.values().filter_map(|one| one.finding.as_ref())
     }
 
-    /// Forgets acknowledged charges that have left the window, unless an open payment depends on them.
-    pub fn forget_acknowledged(
+    /// Stops comparing the acknowledged charges that have left the window, unless an open payment
+    /// depends on them. They stay among the open charges, where tickets find them.
+    pub fn retire_acknowledged(
         &mut self,
         scope: &Scope,
         acknowledged: &BTreeSet<FindingKey>,
         now: Instant,
     ) {
-        self.tracked.retain(|_, one| {
-            let is_old = one.made_at() < scope.window(now).from;
-            !(is_old && one.may_pay.is_empty() && is_acknowledged(one, acknowledged))
+        let from = scope.window(now).from;
+        let retired = self.tracked.extract_if(.., |_, one| {
+            one.made_at() < from && one.may_pay.is_empty() && is_acknowledged(one, acknowledged)
         });
+        for (_, charge) in retired {
+            self.evidence.keep(charge);
+        }
     }
 
     /// Builds the summary for one database. `problem` is an error that occurred since the last
@@ -504,6 +572,13 @@ impl ReconciliationState {
         let methods = || self.groups.iter().map(|group| group.method.clone());
         let is_offline = |method: &String| is_offline(method) && !self.is_ours(scope, method);
         let is_unpaid = |one: &Resolved| matches!(one.class, Class::Failed | Class::Open);
+        let is_old_and_unattributed = |one: &Tracked| {
+            one.purchase.is_none()
+                && one.finding.is_none()
+                && (one.holds_money() || one.is_under_way())
+                && one.made_at() < scope.window(now).from
+                && !self.tracked.contains_key(one.id())
+        };
         let mut open = OpenPayments {
             accounts: self
                 .accounts(scope)
@@ -515,7 +590,7 @@ impl ReconciliationState {
                         .unwrap_or_default()
                 })
                 .collect(),
-            from: Some(compared.from).max(self.history_from),
+            from: Some(compared.from).max(self.evidence.forgotten_until()),
             to: Some(compared.to),
             unpaid_ids: self
                 .resolved
@@ -524,9 +599,10 @@ impl ReconciliationState {
                 .map(|(id, _)| id.to_string())
                 .collect(),
             unattributed: self
-                .old_unattributed
-                .iter()
-                .flat_map(|one| one.keys())
+                .evidence
+                .open_charges()
+                .filter(|one| is_old_and_unattributed(one))
+                .flat_map(|one| UnattributedAmount::of(one).keys())
                 .collect(),
             offline_methods: methods().filter(is_offline).collect(),
             ..OpenPayments::default()
@@ -543,17 +619,13 @@ impl ReconciliationState {
             let payments = one.may_pay.iter().cloned();
             match &one.purchase {
                 Some(purchase) if purchase.database() != database => {}
-                Some(_) if one.charge.class == Class::Pending => open.processing.extend(payments),
+                Some(_) if one.charge.class == Class::Pending || one.is_placed_hold => {
+                    open.processing.extend(payments);
+                }
                 Some(_) => open.except.extend(payments),
                 None if one.presence == Presence::UnknownId
                     || is_acknowledged(one, acknowledged) => {}
-                None => {
-                    let unattributed = UnattributedAmount {
-                        amount: one.charge.money.amount,
-                        at: one.made_at(),
-                    };
-                    open.unattributed.extend(unattributed.keys());
-                }
+                None => open.unattributed.extend(UnattributedAmount::of(one).keys()),
             }
         }
         Some(open)

@@ -1,4 +1,4 @@
-//! The summary of a comparison for the console and `check`, and the rules P1 to P5 that report its
+//! The summary of a comparison for the console and `check`, and the rules P1 to P6 that report its
 //! findings.
 
 use std::collections::BTreeMap;
@@ -163,7 +163,7 @@ pub enum UnfinishedWindow {
 }
 
 /// Each rule's id, severity, sentence and next step.
-const RULES: [(&str, Severity, &str, &str); 5] = [
+const RULES: [(&str, Severity, &str, &str); 6] = [
     (
         "P1",
         Severity::Critical,
@@ -197,6 +197,12 @@ const RULES: [(&str, Severity, &str, &str); 5] = [
         "The provider knows the id of every paid payment.",
         "The payment may belong to another provider or account. Map `provider` or \
          `provider_account` of payments.",
+    ),
+    (
+        "P6",
+        Severity::Caution,
+        "No hold on a placed order expires within a day.",
+        "Capture the payment in your application before the hold expires, or cancel the order.",
     ),
 ];
 

@@ -66,13 +66,19 @@ pub(super) struct Tracked {
     pub finding: Option<Finding>,
     /// The unfinished payments that this charge may pay. They are not abandoned.
     pub may_pay: Vec<PaymentId>,
+    /// Whether it is the uncaptured hold of a placed order, which puts no money at risk.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_placed_hold: bool,
 }
 
 impl Tracked {
     /// Keeps nothing about the payer, because the state is written to disk.
     pub fn new(mut charge: Observed, account: Option<ProviderAccount>, now: Instant) -> Self {
         charge.created_at = charge.details.paid_at.or(charge.created_at);
-        charge.details = ChargeDetails::default();
+        charge.details = ChargeDetails {
+            hold_expires_at: charge.details.hold_expires_at,
+            ..ChargeDetails::default()
+        };
         Self {
             charge,
             presence: Presence::Found,
@@ -83,6 +89,7 @@ impl Tracked {
             purchase: None,
             finding: None,
             may_pay: Vec::new(),
+            is_placed_hold: false,
         }
     }
 
@@ -128,6 +135,7 @@ impl Tracked {
         self.purchase = earlier.purchase;
         self.finding = earlier.finding;
         self.may_pay = earlier.may_pay;
+        self.is_placed_hold = earlier.is_placed_hold;
     }
 
     pub fn id(&self) -> &ProviderRef {

@@ -12,12 +12,12 @@ use payments::query::{Query, Window};
 use payments::text::hex;
 use payments::time::{Instant, Seconds, age};
 
-use super::super::adapter::{Consistency, LookUp, Sorting};
+use super::super::adapter::{LookUp, Sorting};
 use super::super::clock;
-use super::super::read::Charge;
+use super::super::reply::AttemptPeriod;
 use super::super::window::Span;
 use super::together::{AT_ONCE, Searches};
-use super::{Asking, Completeness, Listed, Trace};
+use super::{Asking, Completeness, Listed};
 
 /// The number of pages that are read one after another before a list counts as long.
 const FIRST_PAGES: usize = 2;
@@ -27,9 +27,6 @@ const SLICES: usize = 8;
 
 /// The most pages of one list, however many payments it covers.
 const MOST_PAGES: usize = 2_000;
-
-/// A margin on the time by which a search may lag.
-const LAG_MARGIN: Seconds = Seconds(30);
 
 /// One part of a period, and what has been read of it.
 struct Slice {
@@ -113,7 +110,6 @@ impl<'a> Asking<'a> {
         let long = slices.iter().filter(|slice| slice.pages(now) > share);
         if long.count() > SLICES / 2 && self.are_found_by_id(&covered).await {
             self.cut_short.insert(period);
-            slices.extend(own.read_unindexed(look_up, window, now).await);
             let mut list = joined(first, slices);
             let pages = list.steps.len();
             list.rest = list.rest.max(Completeness::TooLong(pages));
@@ -177,37 +173,11 @@ impl<'a> Asking<'a> {
         }
     }
 
-    /// Reads the newest part of a period, whose charges a search may not show yet.
-    async fn read_unindexed(&self, look_up: &LookUp, window: Window, now: Instant) -> Vec<Slice> {
-        let from = LAG_MARGIN.before(self.adapter.terms.settle.before(now));
-        if from > window.to {
-            return Vec::new();
-        }
-        let newest = Window {
-            from: from.max(window.from),
-            to: window.to,
-        };
-        let mut slices = self.begin_slices(look_up, newest).await;
-        self.finish_slices(
-            look_up,
-            &mut slices,
-            self.limits.pages.saturating_sub(SLICES),
-        )
-        .await;
-        slices
-    }
-
-    /// Whether each payment was searched for by our ids, and has a charge that moved money.
+    /// Whether each payment has a charge that moved money, and that one of our ids has found.
     async fn are_found_by_id(&self, queries: &[&'a Query]) -> bool {
         let mut stored = Vec::new();
         for query in queries {
             let searches = self.search_results(query);
-            if !searches
-                .iter()
-                .any(|list| list.rest < Completeness::TooLong(0))
-            {
-                return false;
-            }
             let mut charges = searches.iter().flat_map(|list| &list.charges);
             if charges.any(|charge| charge.class.moved_money() && charge.carries_an_id_of(query)) {
                 continue;
@@ -227,32 +197,14 @@ impl<'a> Asking<'a> {
         !found.contains(&false)
     }
 
-    /// Replaces a search result by the charge as it is now, if no list by time has shown it.
-    pub(super) async fn refreshed(
-        &mut self,
-        charge: Charge,
-        look_up: &LookUp,
-        query: &Query,
-        trace: &mut Trace,
-    ) -> Charge {
-        let period = self
-            .spans
-            .holding(query)
-            .map(|span| (self.account.clone(), span.window.from));
-        let is_unlisted = period.is_some_and(|period| self.cut_short.contains(&period));
-        let Some(id) = charge
-            .own_id
-            .clone()
-            .filter(|_| is_unlisted && look_up.consistency == Consistency::Search)
-        else {
-            return charge;
+    /// Whether the time of a payment's attempts was not listed to its end.
+    pub(super) fn has_left_period_unread(&self, query: &Query) -> bool {
+        let is_cut_short = |span: Span| {
+            let period = (self.account.clone(), span.window.from);
+            self.cut_short.contains(&period)
         };
-        if !self.known.contains_key(&id)
-            && let Ok(Some(fresh)) = self.by_id(&id, &mut trace.steps).await
-        {
-            self.known.insert(id.clone(), fresh);
-        }
-        self.known.get(&id).cloned().unwrap_or(charge)
+        self.attempt_period == AttemptPeriod::Skip
+            || self.spans.holding(query).is_some_and(is_cut_short)
     }
 }
 

@@ -15,6 +15,7 @@ use payments::query::Query;
 use super::super::adapter::{Consistency, LookUp, Shape};
 use super::super::get_only::Reply;
 use super::super::pace::AnyOf;
+use super::super::reply::AttemptPeriod;
 use super::super::template::{self, Id};
 use super::{Asking, Completeness, ListCondition, Listed, Trace};
 
@@ -69,6 +70,7 @@ impl<'a> Asking<'a> {
             on_rate_limit: OnRateLimit::Retry,
             limits: self.limits,
             spans: Arc::clone(&self.spans),
+            attempt_period: self.attempt_period,
             deadline: self.deadline,
             account,
             lists: BTreeMap::new(),
@@ -129,11 +131,11 @@ impl<'a> Asking<'a> {
         let queries = self.queries;
         let adapter = self.adapter;
         for query in queries {
-            if self
+            let is_shared = self
                 .spans
                 .holding(query)
-                .is_none_or(|span| span.records < 2)
-            {
+                .is_some_and(|span| span.records > 1);
+            if !is_shared || self.attempt_period == AttemptPeriod::Skip {
                 continue;
             }
             self.account.clone_from(&query.account);
@@ -206,14 +208,35 @@ impl<'a> Asking<'a> {
             .collect()
     }
 
-    /// Makes the searches of these payments that have not been made yet.
+    /// Makes the searches of these payments that have not been made yet. Once one has found a
+    /// payment's paid charge, only that by the order is still made.
     pub(super) async fn search_ahead(&self, queries: &[&'a Query], which: Searches) -> Lists {
-        let mut wanted: BTreeMap<Key, Search<'a>> = BTreeMap::new();
-        for search in queries.iter().flat_map(|query| self.searches_of(query)) {
-            if self.listed(&search.key).is_none() {
-                wanted.insert(search.key.clone(), search);
+        let searches: Vec<Vec<Search<'a>>> = queries
+            .iter()
+            .map(|query| self.searches_of(query))
+            .collect();
+        let mut lists = Lists::new();
+        for look_up in &self.adapter.look_ups {
+            let result = |search: &Search<'a>| self.listed(&search.key).or(lists.get(&search.key));
+            let found_paid = |search: &Search<'a>| {
+                let mut charges = result(search).into_iter().flat_map(|list| &list.charges);
+                charges.any(|one| one.class.moved_money() && one.carries_an_id_of(search.query))
+            };
+            let mut wanted = BTreeMap::new();
+            for of_payment in &searches {
+                let is_needed =
+                    look_up.matched == Some(Id::Order) || !of_payment.iter().any(found_paid);
+                let due = of_payment.iter().filter(|search| {
+                    is_needed && std::ptr::eq(search.look_up, look_up) && result(search).is_none()
+                });
+                wanted.extend(due.map(|search| (search.key.clone(), search.clone())));
             }
+            lists.extend(Box::pin(self.search_all(wanted, which)).await);
         }
+        lists
+    }
+
+    async fn search_all(&self, wanted: BTreeMap<Key, Search<'a>>, which: Searches) -> Lists {
         let mut combined = Vec::new();
         for (target, group) in self.groups(&wanted) {
             combined.push(self.search_together(target, group));

@@ -12,7 +12,7 @@ use payments::ids::{
     ApprovalId, Attempt, EvidenceId, Holder, Key, LogId, Operator, OrderId, PaymentId, PlanHash,
     ProviderAccount, ProviderKey, ProviderName, ProviderRef, RecordId, ResumeId, Scope, Version,
 };
-use payments::live::{RowState, Tie};
+use payments::live::{Placement, RowState, Tie};
 use payments::money::{Money, Totals};
 use payments::payment::PaymentStatus;
 use payments::record::{RecordStatus, RecoveryPoint};
@@ -128,6 +128,7 @@ checked! {
     ResumeState: String, "a state of a retry request" = |word: &String| word.parse().ok();
     RowState: String, "a payment state" = |word: &String| word.parse().ok();
     Tie: String, "a kind of link between a row and a charge" = |word: &String| word.parse().ok();
+    Placement: String, "a state of an order" = |word: &String| word.parse().ok();
     BreakKind: String, "a kind of break" = |word: &String| Self::ALL.into_iter().find(|kind| kind.as_str() == word);
 }
 

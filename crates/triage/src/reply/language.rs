@@ -37,6 +37,7 @@ pub(super) enum Message {
     Nothing,
     TwoOrders,
     PaidNotShown,
+    Found,
     Checking,
 }
 
@@ -55,10 +56,14 @@ pub struct Language {
 
 impl Language {
     fn parse(code: &str, file: &str) -> Result<Self, String> {
-        let language = Self {
+        let mut language = Self {
             code: code.to_owned(),
             ..toml::from_str(file).map_err(|why| why.to_string())?
         };
+        // Files that were written for earlier releases lack this text.
+        if let Some(checking) = language.texts.get(&Message::Checking).cloned() {
+            language.texts.entry(Message::Found).or_insert(checking);
+        }
         language
             .day(Instant::UNIX_EPOCH)
             .ok_or("`date` is not a valid date format. Use one such as \"%-d %B %Y\"")?;

@@ -8,8 +8,7 @@ use super::charge_state::{ChargeState, Source};
 use super::next::Need;
 use super::same_purchase::{Proof, Relation, is_verification, relation};
 use super::{
-    Cause, Confidence, Note, Verdict, calibration, caveats, contradictions, findings, labels,
-    not_queried, note, order, other_method, unattributed,
+    Cause, Confidence, Note, Verdict, caveats, contradictions, findings, labels, note, order, proof,
 };
 use crate::case::MAY_BE_FOREIGN;
 use crate::case::{AttemptState, PaymentRow};
@@ -173,10 +172,7 @@ pub(super) fn judge_purchase(
     warnings(case_facts, purchase, &mut judged);
     findings::add(case_facts, purchase, &mut judged);
     order::weigh(case_facts, purchase, &mut judged);
-    not_queried::weigh(case_facts, purchase, &mut judged);
-    other_method::weigh(purchase, &mut judged);
-    unattributed::weigh(case_facts, purchase, &mut judged);
-    calibration::weigh(case_facts, purchase, &mut judged);
+    proof::require(case_facts, purchase, &mut judged);
     caveats::weigh(purchase, &mut judged);
     judged
 }

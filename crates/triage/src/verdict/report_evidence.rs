@@ -69,6 +69,7 @@ pub fn report_evidence(
         retry_after_s: None,
         request_id: None,
         calibration: None,
+        order_search: None,
     };
     let steps = observed.iter().map(step).collect();
     (!observed.is_empty()).then(|| Evidence {

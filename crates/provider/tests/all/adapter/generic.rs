@@ -155,7 +155,7 @@ async fn a_provider_that_ignores_the_filters_shows_no_strangers() {
         let evidence = look_up(&server, None, &without_ref()).await;
         assert_eq!(refs(&evidence), ["ch_1"]);
         assert_eq!(absence(&evidence), Absence::MayHaveMissed);
-        assert_eq!(server.seen().len(), 3, "no second page is read");
+        assert_eq!(server.seen().len(), 2, "no second page is read");
         unreachable(&look_up(&server, None, &only_key()).await, "ignores");
     }
 }

@@ -584,7 +584,10 @@ async fn one_list_answers_many_records() {
     ];
     let server = account(theirs, Api::NoSearch).await;
     let records = [record("a"), record("b"), record("c")];
-    let all = open(&server, limits()).lookup_many(&records).await;
+    let all = open(&server, limits())
+        .lookup_many(&records, provider::AttemptPeriod::List)
+        .await;
+    let all: Vec<_> = all.into_iter().map(|reply| reply.evidence).collect();
     let lists = server
         .seen()
         .iter()

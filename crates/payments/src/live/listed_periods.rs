@@ -1,0 +1,153 @@
+//! The periods whose charges were listed completely, each with the time of its listing.
+
+use serde::{Deserialize, Serialize};
+
+use super::coverage::Coverage;
+use crate::query::Window;
+use crate::time::Instant;
+
+/// With more periods than this, neighbours are joined.
+const MOST_PERIODS: usize = 64;
+
+/// The process that listed a period. Any operator can overwrite what is saved.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq, PartialOrd, Ord)]
+pub enum Origin {
+    #[default]
+    Saved,
+    ThisProcess,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct ListedPeriod {
+    pub window: Window,
+    pub listed_at: Instant,
+    #[serde(skip)]
+    pub origin: Origin,
+}
+
+/// Disjoint periods, oldest first.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub(super) struct ListedPeriods(Vec<ListedPeriod>);
+
+impl ListedPeriods {
+    pub fn iter(&self) -> impl Iterator<Item = &ListedPeriod> {
+        self.0.iter()
+    }
+
+    /// Adds a period, in place of what was known about the same time.
+    pub fn add(&mut self, added: ListedPeriod) {
+        if added.window.from >= added.window.to {
+            return;
+        }
+        let outside = |known: &ListedPeriod| {
+            let Window { from, to } = known.window;
+            let before = Window {
+                from,
+                to: to.min(added.window.from),
+            };
+            let after = Window {
+                from: from.max(added.window.to),
+                to,
+            };
+            [before, after].map(|window| ListedPeriod { window, ..*known })
+        };
+        self.0 = self.0.iter().flat_map(outside).chain([added]).collect();
+        self.0.retain(|one| one.window.from < one.window.to);
+        self.0.sort_by_key(|one| one.window.from);
+        while self.0.len() > MOST_PERIODS {
+            self.join_or_drop_one();
+        }
+    }
+
+    /// Joins the neighbours whose listings are closest in time, under the earlier one. Without any
+    /// neighbours, drops the oldest period.
+    fn join_or_drop_one(&mut self) {
+        let pairs = self.0.iter().zip(self.0.iter().skip(1)).enumerate();
+        let closest = pairs
+            .filter(|(_, (one, next))| one.window.to == next.window.from)
+            .min_by_key(|(_, (one, next))| {
+                let apart = (one.listed_at - next.listed_at).abs();
+                (one.origin != next.origin, apart)
+            })
+            .map(|(position, _)| position);
+        let removed = self.0.remove(closest.unwrap_or(0));
+        if let Some(next) = closest.and_then(|position| self.0.get_mut(position)) {
+            next.window.from = removed.window.from;
+            next.listed_at = next.listed_at.min(removed.listed_at);
+            next.origin = next.origin.min(removed.origin);
+        }
+    }
+
+    /// Forgets everything up to `time`.
+    pub fn forget_until(&mut self, time: Instant) {
+        self.0.retain_mut(|one| {
+            one.window.from = one.window.from.max(time);
+            one.window.from < one.window.to
+        });
+    }
+
+    /// Returns the parts of `wanted` that no accepted period covers, newest first.
+    pub fn gaps(&self, wanted: Window, accepts: impl Fn(&ListedPeriod) -> bool) -> Vec<Window> {
+        let mut covered = Coverage::default();
+        for one in self.0.iter().filter(|one| accepts(one)) {
+            covered.add(one.window);
+        }
+        covered.gaps(wanted)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn at(second: i64) -> Instant {
+        Instant::from_timestamp(second, 0).unwrap()
+    }
+
+    fn window(from: i64, to: i64) -> Window {
+        Window {
+            from: at(from),
+            to: at(to),
+        }
+    }
+
+    fn listed(from: i64, to: i64, listed_at: i64) -> ListedPeriod {
+        ListedPeriod {
+            window: window(from, to),
+            listed_at: at(listed_at),
+            origin: Origin::ThisProcess,
+        }
+    }
+
+    #[test]
+    fn a_later_listing_replaces_only_its_own_time() {
+        let mut periods = ListedPeriods::default();
+        periods.add(listed(0, 100, 100));
+        periods.add(listed(40, 60, 500));
+        assert_eq!(periods.gaps(window(0, 120), |_| true), [window(100, 120)]);
+        let recent = periods.gaps(window(0, 100), |one| one.listed_at > at(200));
+        assert_eq!(recent, [window(60, 100), window(0, 40)]);
+    }
+
+    #[test]
+    fn joining_keeps_the_coverage_and_never_makes_a_listing_newer() {
+        let mut periods = ListedPeriods::default();
+        for minute in 0..500 {
+            periods.add(listed(minute * 60, minute * 60 + 60, minute * 60 + 90));
+        }
+        assert_eq!(periods.iter().count(), MOST_PERIODS);
+        assert_eq!(periods.gaps(window(0, 30_000), |_| true), []);
+        for one in periods.iter() {
+            assert_eq!((one.listed_at - one.window.from).num_seconds(), 90);
+        }
+    }
+
+    #[test]
+    fn a_saved_period_does_not_come_from_this_process() {
+        let mut periods = ListedPeriods::default();
+        periods.add(listed(0, 100, 100));
+        let saved = serde_json::to_string(&periods).unwrap();
+        let read: ListedPeriods = serde_json::from_str(&saved).unwrap();
+        assert!(read.iter().all(|one| one.origin == Origin::Saved));
+    }
+}

@@ -1,0 +1,8 @@
+//! Hundreds of seeded shops with a known truth.
+
+use crate::support::simulator::judge_shops;
+
+#[tokio::test(flavor = "multi_thread")]
+async fn no_answer_about_hundreds_of_simulated_shops_is_false() {
+    judge_shops(1_000..1_200).await;
+}

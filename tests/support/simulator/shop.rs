@@ -1,0 +1,232 @@
+//! A simulated shop: how it is built, and what happened to each of its orders.
+
+use fastrand::Rng;
+
+pub const HOUR: i64 = 3_600;
+
+/// Every shop begins with this many orders that were simply paid.
+pub const USUAL_ORDERS: usize = 6;
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Provider {
+    /// It has a filtered list, and a search whose index lags.
+    Stripe,
+    /// It has only a list without a filter.
+    Mollie,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Weather {
+    Fine,
+    NoSearch,
+    Outage,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Records {
+    None,
+    IdempotencyKeys,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Story {
+    Paid,
+    PaidAfterDecline,
+    Declined,
+    Held,
+    HoldExpiring,
+    HoldLapsed,
+    LostWebhook,
+    /// The attempt in our rows was declined. The customer paid through a link hours later.
+    PaidByLink,
+    PaidAgainHoursLater,
+    /// The second charge is too new for a search index.
+    PaidAgainJustNow,
+    PaidButCancelled,
+    ChargedBack,
+}
+
+const HEALTHY: [Story; 4] = [
+    Story::Paid,
+    Story::PaidAfterDecline,
+    Story::Declined,
+    Story::Held,
+];
+
+const TROUBLED: [Story; 8] = [
+    Story::HoldExpiring,
+    Story::HoldLapsed,
+    Story::LostWebhook,
+    Story::PaidByLink,
+    Story::PaidAgainHoursLater,
+    Story::PaidAgainJustNow,
+    Story::PaidButCancelled,
+    Story::ChargedBack,
+];
+
+impl Story {
+    /// The exit code of `check` in a shop where only this has happened.
+    pub fn exit_code(self) -> i32 {
+        match self {
+            Self::Paid | Self::PaidAfterDecline | Self::Declined | Self::Held => 0,
+            Self::HoldExpiring | Self::ChargedBack => 1,
+            Self::HoldLapsed
+            | Self::LostWebhook
+            | Self::PaidByLink
+            | Self::PaidAgainHoursLater
+            | Self::PaidAgainJustNow
+            | Self::PaidButCancelled => 2,
+        }
+    }
+
+    /// The verdicts that help support.
+    pub fn verdicts(self) -> &'static [&'static str] {
+        match self {
+            Self::Paid | Self::PaidAfterDecline => &["charged_once"],
+            Self::Declined | Self::HoldLapsed | Self::ChargedBack => &["not_charged"],
+            Self::Held | Self::HoldExpiring => &["in_doubt", "not_charged"],
+            Self::LostWebhook | Self::PaidByLink | Self::PaidButCancelled => &["paid_not_recorded"],
+            Self::PaidAgainHoursLater | Self::PaidAgainJustNow => &["charged_twice"],
+        }
+    }
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum ChargeState {
+    Paid,
+    Cancelled,
+    Held { expires_in: i64 },
+    ChargedBack,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Trace {
+    /// A payment row with this status stores the charge's id.
+    Stored(&'static str),
+    /// The row was written, and the provider's response never arrived.
+    RowWithoutId,
+    NoRow,
+}
+
+#[derive(Debug, Clone)]
+pub struct Attempt {
+    /// A name that is unique in the shop. The ids of the row and the charge are made from it.
+    pub name: String,
+    pub seconds_ago: i64,
+    pub state: ChargeState,
+    pub trace: Trace,
+}
+
+#[derive(Debug, Clone)]
+pub struct Order {
+    pub number: usize,
+    pub story: Story,
+    pub cents: i64,
+    pub seconds_ago: i64,
+    pub status: &'static str,
+    pub attempts: Vec<Attempt>,
+}
+
+impl Order {
+    fn draw(number: usize, story: Story, rng: &mut Rng) -> Self {
+        use ChargeState::{Cancelled, ChargedBack, Held, Paid};
+        use Trace::{NoRow, RowWithoutId, Stored};
+        let ago = rng.i64(12 * HOUR..60 * HOUR);
+        let later = ago - rng.i64(2 * HOUR..11 * HOUR);
+        let paid = (ago, Paid, Stored("paid"));
+        let declined = (ago, Cancelled, Stored("failed"));
+        let held = |expires_in| (ago, Held { expires_in }, Stored("authorized"));
+        let (status, attempts) = match story {
+            Story::Paid => ("paid", vec![paid]),
+            Story::PaidAfterDecline => ("paid", vec![declined, (later, Paid, Stored("paid"))]),
+            Story::Declined => ("unpaid", vec![declined]),
+            Story::Held => ("paid", vec![held(96 * HOUR)]),
+            Story::HoldExpiring => ("paid", vec![held(5 * HOUR)]),
+            Story::HoldLapsed => ("paid", vec![(ago, Cancelled, Stored("authorized"))]),
+            Story::LostWebhook => ("unpaid", vec![(ago, Paid, RowWithoutId)]),
+            Story::PaidByLink => ("unpaid", vec![declined, (later, Paid, NoRow)]),
+            Story::PaidAgainHoursLater => ("paid", vec![paid, (later, Paid, NoRow)]),
+            Story::PaidAgainJustNow => ("paid", vec![paid, (40, Paid, NoRow)]),
+            Story::PaidButCancelled => ("cancelled", vec![paid]),
+            Story::ChargedBack => ("paid", vec![(ago, ChargedBack, Stored("paid"))]),
+        };
+        let attempt = |(nth, (seconds_ago, state, trace))| Attempt {
+            name: format!("o{number}a{nth}"),
+            seconds_ago,
+            state,
+            trace,
+        };
+        Self {
+            number,
+            story,
+            // Few prices, so that many orders cost the same.
+            cents: rng.choice([1_900, 4_900]).unwrap(),
+            seconds_ago: ago + 60,
+            status,
+            attempts: attempts.into_iter().enumerate().map(attempt).collect(),
+        }
+    }
+
+    pub fn code(&self) -> String {
+        format!("ORD-7{:03}", self.number)
+    }
+
+    /// The number of charges whose money the shop still has.
+    pub fn standing_charges(&self) -> usize {
+        let attempts = self.attempts.iter();
+        attempts
+            .filter(|one| one.state == ChargeState::Paid)
+            .count()
+    }
+}
+
+#[derive(Debug, Clone)]
+pub struct Shop {
+    pub seed: u64,
+    pub provider: Provider,
+    pub weather: Weather,
+    pub records: Records,
+    pub checks_first: bool,
+    pub orders: Vec<Order>,
+}
+
+impl Shop {
+    pub fn draw(seed: u64) -> Self {
+        let mut rng = Rng::with_seed(seed);
+        let provider = rng.choice([Provider::Stripe, Provider::Mollie]).unwrap();
+        let weather = match rng.u8(..8) {
+            0 => Weather::Outage,
+            1 if provider == Provider::Stripe => Weather::NoSearch,
+            _ => Weather::Fine,
+        };
+        let mut stories = vec![Story::Paid; USUAL_ORDERS];
+        stories.extend(rng.choose_multiple(HEALTHY, 2));
+        let troubles = rng.usize(..4);
+        stories.extend(rng.choose_multiple(TROUBLED, troubles));
+        let orders = stories.into_iter().enumerate();
+        Self {
+            seed,
+            provider,
+            weather,
+            records: rng
+                .choice([Records::None, Records::IdempotencyKeys])
+                .unwrap(),
+            checks_first: rng.bool(),
+            orders: orders
+                .map(|(number, story)| Order::draw(number, story, &mut rng))
+                .collect(),
+        }
+    }
+
+    pub fn name(&self) -> String {
+        format!(
+            "seed {} ({:?}, {:?}, {:?})",
+            self.seed, self.provider, self.weather, self.records
+        )
+    }
+
+    pub fn attempts(&self) -> impl Iterator<Item = (&Order, &Attempt)> {
+        let orders = self.orders.iter();
+        orders.flat_map(|order| order.attempts.iter().map(move |attempt| (order, attempt)))
+    }
+}
