@@ -69,6 +69,32 @@ fn a_folder_of_queries_that_does_not_exist_is_named() {
 }
 
 #[test]
+fn a_bundle_is_read_despite_its_line_ends_and_says_which_class_it_does_not_know() {
+    let bundle = include_str!("../fixtures/triage/own/unknown-words.toml");
+    let run = |text: &str| {
+        Place::new()
+            .file("b.toml", text)
+            .run(&["triage", "--from", "b.toml", "--json"])
+    };
+    let unknown = run(bundle);
+    assert!(unknown.complained.contains("\"in_review\""), "{unknown:?}");
+    let clean = bundle.replace("in_review", "succeeded");
+    let untidy = bundle
+        .replace("in_review", "Succeeded ")
+        .replace('\n', "\r");
+    assert_eq!(run(&untidy).output, run(&clean).output);
+    assert_ne!(run(&clean).output, unknown.output);
+}
+
+#[test]
+fn a_configuration_may_have_carriage_returns_and_a_period_of_months() {
+    let text = "[policy]\r# A comment.\rcompare_back = \"1M\"\rstuck_after = \"5M\"\r";
+    let ran = Place::new().file("unstuck.toml", text).run(&["check"]);
+    assert!(ran.complained.contains("stuck_after"), "{ran:?}");
+    assert!(!ran.complained.contains("`policy.compare_back`"), "{ran:?}");
+}
+
+#[test]
 fn a_capital_m_is_not_taken_for_months() {
     let place = Place::new().file("unstuck.toml", "[policy]\nstuck_after = \"5M\"\n");
     let ran = place.run(&["check"]);

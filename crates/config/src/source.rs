@@ -100,7 +100,7 @@ pub fn text_of(path: &Path) -> Result<String, ConfigError> {
     if u64::try_from(bytes.len()).is_ok_and(|length| length > LARGEST_FILE) {
         return Err(ConfigError::TooLarge(path.to_owned()));
     }
-    String::from_utf8(bytes).map_err(|error| {
+    let text = String::from_utf8(bytes).map_err(|error| {
         let before = error.utf8_error().valid_up_to();
         let lines = error
             .as_bytes()
@@ -109,5 +109,6 @@ pub fn text_of(path: &Path) -> Result<String, ConfigError> {
             .filter(|byte| **byte == b'\n')
             .count();
         ConfigError::NotText(path.to_owned(), lines.saturating_add(1))
-    })
+    })?;
+    Ok(payments::text::with_line_feeds(&text).into_owned())
 }

@@ -112,20 +112,25 @@ fn is_near(known: &str, typed: &str) -> bool {
     tail(0, 0) || tail(1, 1) || tail(1, 0) || tail(0, 1) || (swapped && tail(2, 2))
 }
 
-/// Parses a duration such as "5m" or "1h 30m" into whole seconds.
+/// Parses a duration such as "5m" or "1h 30m" into whole seconds. A capital M is refused, because
+/// it was almost certainly meant as minutes.
 pub fn parse_duration(text: &str) -> Result<Seconds, String> {
-    let hint = "a duration such as \"90s\", \"5m\" or \"24h\"";
-    let length = humantime::parse_duration(text).map_err(|_| format!("must be {hint}"))?;
-    if text
-        .split(|c: char| !c.is_alphabetic())
-        .any(|unit| unit == "M")
-    {
+    let length = parse_period(text)?;
+    let mut units = text.split(|c: char| !c.is_alphabetic());
+    if units.any(|unit| unit == "M") {
         return Err(
             "must not use a capital M, which would mean months. Write \"m\" for minutes, \
                     or give the time in days"
                 .to_owned(),
         );
     }
+    Ok(length)
+}
+
+/// Parses a duration that may be as long as months. "1M" is one month of 30.44 days.
+pub fn parse_period(text: &str) -> Result<Seconds, String> {
+    let hint = "a duration such as \"90s\", \"5m\" or \"24h\"";
+    let length = humantime::parse_duration(text).map_err(|_| format!("must be {hint}"))?;
     if length.subsec_nanos() == 0 {
         Ok(Seconds(length.as_secs()))
     } else {

@@ -9,7 +9,15 @@ use toml::de::{DeTable, DeValue};
 use payments::live::key_text;
 use payments::time::Seconds;
 
-use super::{Placed, Reading, is_near, parse_duration};
+use super::{Placed, Reading, is_near, parse_duration, parse_period};
+
+/// The settings whose value may sensibly be a month or more.
+const PERIODS: [&str; 4] = [
+    "compare_back",
+    "escalate_after",
+    "hold_life",
+    "key_retention",
+];
 
 /// The words before the list of a table's keys in the message about an unknown key.
 pub const VALID_KEYS: &str = "the valid keys are: ";
@@ -206,9 +214,13 @@ impl<'r> Section<'r> {
         }
     }
 
-    /// Reads a duration such as "5m".
+    /// Reads a duration such as "5m". The keys in `PERIODS` also take months.
     pub fn duration(&mut self, key: &'static str) -> Option<Placed<Seconds>> {
-        self.parsed(key, parse_duration)
+        if PERIODS.contains(&key) {
+            self.parsed(key, parse_period)
+        } else {
+            self.parsed(key, parse_duration)
+        }
     }
 
     pub fn number(&mut self, key: &'static str) -> Option<Placed<u64>> {

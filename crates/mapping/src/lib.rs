@@ -238,7 +238,7 @@ impl Table {
 
     /// The value of a role of the kind [`Kind::Duration`].
     fn duration(&self, role: &str) -> Option<Seconds> {
-        declared::parse_duration(self.column(role)?).ok()
+        parse_duration_of(role, self.column(role)?).ok()
     }
 
     fn has_lease(&self) -> bool {
@@ -323,5 +323,14 @@ impl Mapping {
     /// The name of a relation's section, as messages give it.
     fn section(&self, relation: Relation) -> String {
         format!("[schemas.{}.tables.{}]", self.name, relation.as_str())
+    }
+}
+
+/// Records may be kept for months. Every other duration of a mapping is short.
+fn parse_duration_of(role: &str, text: &str) -> Result<payments::time::Seconds, String> {
+    if role == "kept_for" {
+        declared::parse_period(text)
+    } else {
+        declared::parse_duration(text)
     }
 }

@@ -127,3 +127,12 @@ fn hidden(c: char) -> bool {
         | 0xFFFE | 0xFFFF | 0x110BD | 0x110CD | 0x13430..=0x1345F | 0x1BCA0..=0x1BCA3
         | 0x1D173..=0x1D17A | 0x1F1E6..=0x1F1FF | 0x1F3FB..=0x1F3FF | 0xE0000..=0x10_FFFF)
 }
+
+/// Converts a file whose lines all end in a carriage return alone, as old Mac programs write them.
+pub fn with_line_feeds(text: &str) -> std::borrow::Cow<'_, str> {
+    if text.trim_end_matches('\n').contains('\n') || !text.contains('\r') {
+        text.into()
+    } else {
+        text.replace("\r\n", "\n").replace('\r', "\n").into()
+    }
+}

@@ -19,6 +19,7 @@ pub(super) fn read(
 ) -> Result<(), BadReport> {
     let mut above: Vec<Record> = Vec::new();
     let mut head: Option<Columns> = None;
+    let mut is_head_too_late = false;
     source::read(file, format, options, &mut |mut record| {
         if record.fields.iter().all(String::is_empty) {
             return Ok(());
@@ -34,15 +35,22 @@ pub(super) fn read(
                 each(columns, &record)
             };
         }
-        if let Some(what) = stranger::named(&record.fields, format) {
+        if let Some(what) = stranger::named(&record.fields, format).filter(|_| !is_head_too_late) {
             return Err(BadReport::Stranger(what));
         }
         if format.is_head(&record.fields) {
+            if is_head_too_late {
+                let why = format!(
+                    "the column names come after more than {MOST_ABOVE} title rows, which is the \
+                     limit. Remove the rows above them"
+                );
+                return Err(BadReport::at_line(record.line, why));
+            }
             head = Some(columns_of(record, format)?);
         } else if above.len() < MOST_ABOVE {
             above.push(record);
         } else {
-            return Err(explain_missing_head(&above, format));
+            is_head_too_late = true;
         }
         Ok(())
     })?;

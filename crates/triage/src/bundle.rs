@@ -64,7 +64,8 @@ pub fn parse(text: &str) -> Result<FromFile, NoBundle> {
             .map(|Strict(document)| document)
             .map_err(|why| not(&why))?,
         Form::Toml => {
-            let table: toml::Table = toml::from_str(text).map_err(|why| not(&why))?;
+            let table: toml::Table =
+                toml::from_str(&payments::text::with_line_feeds(text)).map_err(|why| not(&why))?;
             from_toml(toml::Value::Table(table)).map_err(|why| not(&why))?
         }
     };

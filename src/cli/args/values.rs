@@ -40,7 +40,7 @@ pub(super) fn look_up(text: &str) -> Result<EvidenceId, String> {
 
 /// Reads a duration, a date or a moment. A time without a zone is UTC, like every time that is shown.
 pub(in crate::cli) fn since(text: &str) -> Result<Since, String> {
-    let not_a_duration = match declared::parse_duration(text) {
+    let not_a_duration = match declared::parse_period(text) {
         Ok(length) => return Ok(Since::Back(length)),
         Err(why) => why,
     };
@@ -89,7 +89,7 @@ mod tests {
                 .unwrap_err()
                 .contains("2026-07-01 or 2026-01-07")
         );
-        assert!(since("5M").unwrap_err().contains("months"));
+        assert_eq!(since("1M"), Ok(Since::Back(Seconds(2_630_016))));
         assert_eq!(
             since("2h").map(|since| since.from(noon).to_rfc3339()),
             Ok("2026-07-01T10:00:00+00:00".to_owned())

@@ -52,6 +52,9 @@ pub(super) fn print(
 
 fn print_text(file: &Path, settled: &Settled, out: &mut Out<'_>) {
     let report = &settled.report;
+    if report.lines == 0 {
+        return out.line(&format!("{}: no lines.", file.display()));
+    }
     out.line(&format!(
         "{}: {} lines, {} compared, {} breaks.",
         file.display(),
@@ -101,6 +104,13 @@ fn print_text(file: &Path, settled: &Settled, out: &mut Out<'_>) {
 /// Returns the reasons why a report without breaks would not prove agreement.
 fn warnings(settled: &Settled, format: &Format) -> Vec<String> {
     let mut warnings = Vec::new();
+    if settled.report.lines == 0 {
+        warnings.push(
+            "NOT KNOWN whether it agrees with our payments. It has column names and no lines, so \
+             nothing was compared. Check the period that you downloaded."
+                .to_owned(),
+        );
+    }
     if settled.not_compared() > 0 {
         warnings.push(format!(
             "NOT KNOWN whether {} of its charges are ours. They have no provider id, and no \

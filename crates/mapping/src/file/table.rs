@@ -137,7 +137,7 @@ fn fits(role: &str, kind: Kind, source: &Source) -> Result<(), String> {
     match (kind, source) {
         (Kind::Setting(words), Source::One(word)) if words.contains(&word.as_str()) => Ok(()),
         (Kind::Setting(words), _) => Err(format!("`{role}` must be one of {}", words.join(", "))),
-        (Kind::Duration, Source::One(text)) => declared::parse_duration(text)
+        (Kind::Duration, Source::One(text)) => crate::parse_duration_of(role, text)
             .map(drop)
             .map_err(|why| format!("`{role}` {why}")),
         (Kind::Duration, _) => Err(format!("`{role}` must be a duration such as \"60s\"")),

@@ -56,10 +56,10 @@ fn read(row: &Row<'_>) -> Result<Item, String> {
         "other" => LineKind::Other,
         "total" => return Ok(Item::Total(money)),
         _ => {
-            return Err(format!(
-                "the type {:?} is not known. Use charge, refund, chargeback, fee, other or total",
-                row.get("type")
-            ));
+            let advice = |why| {
+                format!("{why}. The types are charge, refund, chargeback, fee, other and total")
+            };
+            row.kind(row.get("type"), &[]).map_err(advice)?.1
         }
     };
     let reference = row.maybe(&["ref"]);

@@ -31,7 +31,7 @@ fn minor(text: &str, currency: &str) -> Result<Money, String> {
 
 /// Reads a section footer: the currency, then the gross credits and gross debits in unsigned minor
 /// units. A shorter footer states no total.
-fn total(record: &[String]) -> Result<Item, String> {
+fn total(record: &[&str]) -> Result<Item, String> {
     let field = |nth: usize| record.get(nth).filter(|text| !text.is_empty());
     let (Some(currency), Some(credits), Some(debits)) = (field(1), field(2), field(3)) else {
         return Ok(Item::Nothing);
@@ -50,13 +50,24 @@ fn total(record: &[String]) -> Result<Item, String> {
     }))
 }
 
-fn read(row: &Row<'_>) -> Result<Item, String> {
+/// Returns the first fields of a record in PayPal's own order. A footer has no column names, so a
+/// spreadsheet that reorders the columns moves its values with them.
+fn leading_fields<'r>(row: &Row<'r>) -> Vec<&'r str> {
+    const FIRST: [&str; 4] = ["CH", "Transaction ID", "Invoice ID", "PayPal Reference ID"];
     // In a workbook the table need not begin in the first column.
-    let record = row
-        .fields
-        .get(row.columns.place("CH").unwrap_or(0)..)
-        .unwrap_or_default();
-    let field = |nth: usize| record.get(nth).map_or("", String::as_str);
+    let start = row.columns.place("CH").unwrap_or(0);
+    let is_reordered = row.columns.place("Transaction ID") != Some(start.saturating_add(1));
+    if is_reordered && row.columns.place("CH").is_some() && !row.get("Transaction ID").is_empty() {
+        FIRST.map(|name| row.get(name)).to_vec()
+    } else {
+        let fields = row.fields.iter().skip(start).take(FIRST.len());
+        fields.map(String::as_str).collect()
+    }
+}
+
+fn read(row: &Row<'_>) -> Result<Item, String> {
+    let record = leading_fields(row);
+    let field = |nth: usize| record.get(nth).copied().unwrap_or_default();
     match field(0).to_ascii_uppercase().as_str() {
         "SB" => {}
         // The number of body records in all sections of the report.
@@ -67,7 +78,7 @@ fn read(row: &Row<'_>) -> Result<Item, String> {
                 .map(Item::Count)
                 .map_err(|_| format!("the record count (RC) {count:?} is not a number"));
         }
-        "SF" => return total(record),
+        "SF" => return total(&record),
         "FF" => return Ok(Item::End),
         "RH" | "FH" | "SH" | "SC" | "RF" => return Ok(Item::Nothing),
         "CH" => return Err("the columns change here. Load each report as its own file".to_owned()),

@@ -496,3 +496,36 @@ proptest! {
         }
     }
 }
+
+#[test]
+fn a_paypal_report_is_read_with_its_columns_in_any_order() {
+    let report = "RH,X,,,,\nCH,Transaction ID,Transaction Event Code,Transaction Debit or Credit,\
+        Gross Transaction Amount,Gross Transaction Currency\nSB,5TY,T0006,CR,1205,EUR\nRC,1,,,,\nFF,1,,,,\n";
+    let reverse = |line: &str| line.rsplit(',').collect::<Vec<_>>().join(",");
+    let reversed = report.lines().map(reverse).collect::<Vec<_>>().join("\n") + "\n";
+    assert_eq!(lines("paypal", &reversed), lines("paypal", report));
+    assert!(refusal("paypal", reversed.replace("1,RC", "2,RC")).contains("its footer states 2"));
+}
+
+#[test]
+fn a_generic_report_takes_other_types() {
+    let report = CLEAN.replace("tr_2,charge", "tr_2,payout");
+    assert!(refusal("generic", &report).contains("--other-type \"payout\""));
+    let declared = Options {
+        other_types: vec!["Payout".to_owned()],
+        ..Options::default()
+    };
+    let (lines, _) = loaded_with("generic", &report, &declared).unwrap();
+    assert_eq!(lines[1].kind, LineKind::Other);
+}
+
+#[test]
+fn too_many_title_rows_are_refused_by_naming_the_limit() {
+    let with_titles = |count| "A title\n".repeat(count) + CLEAN;
+    assert_eq!(lines("generic", with_titles(50)).len(), 2);
+    let why = refusal("generic", with_titles(51));
+    assert!(
+        why.starts_with("line 52: ") && why.contains("more than 50 title rows"),
+        "{why}"
+    );
+}

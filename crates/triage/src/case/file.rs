@@ -31,7 +31,7 @@ const EVIDENCE: [&str; 7] = [
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct FromFile {
     pub case: Case,
-    /// A sentence for each name that was ignored.
+    /// A sentence for each name that was ignored, and for each class that is not known.
     pub passed_over: Vec<String>,
 }
 
@@ -56,6 +56,25 @@ pub enum NoCase {
     },
 }
 
+/// Names the charges whose class is not known. They count as not final, which changes the verdict.
+fn unknown_classes(document: &Value) -> Vec<String> {
+    let charges = document.get("charge").and_then(Value::as_array);
+    let unknown = |(nth, charge): (usize, &Value)| {
+        let word = charge.get("class")?.as_str()?;
+        super::serde_names::class::parse(word).is_none().then(|| {
+            format!(
+                "Not known: {} has the class {:?}, so it counts as not final. The classes are \
+                 succeeded, authorised, pending, open, failed, reversed, refunding, disputed and \
+                 charged_back.",
+                place(&["charge", &nth.to_string()]),
+                short(word)
+            )
+        })
+    };
+    let charges = charges.into_iter().flatten().enumerate();
+    charges.filter_map(unknown).take(MOST_REPORTED).collect()
+}
+
 /// Reads a case from a document.
 ///
 /// # Errors
@@ -73,7 +92,7 @@ pub fn from_value(mut document: Value) -> Result<FromFile, NoCase> {
     let has_evidence = EVIDENCE
         .iter()
         .any(|table| document.get(table).is_some_and(|rows| !rows.is_null()));
-    let (mut passed_over, mut more) = (Vec::new(), 0_usize);
+    let (mut passed_over, mut more) = (unknown_classes(&document), 0_usize);
     let mut track = Track::new();
     let read =
         serde_ignored::deserialize(Deserializer::new(document, &mut track), |path: Path<'_>| {

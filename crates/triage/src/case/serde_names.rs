@@ -22,7 +22,7 @@ pub(super) mod status {
         from: D,
     ) -> Result<Option<PaymentStatus>, D::Error> {
         let word = Option::<String>::deserialize(from)?;
-        Ok(word.map(|word| PaymentStatus::from(word.to_ascii_lowercase().as_str())))
+        Ok(word.map(|word| PaymentStatus::from(word.trim().to_ascii_lowercase().as_str())))
     }
 }
 
@@ -38,11 +38,13 @@ pub(super) mod class {
         from: D,
     ) -> Result<Option<Class>, D::Error> {
         let word = Option::<String>::deserialize(from)?;
-        Ok(word.map(|word| {
-            let word = word.to_ascii_lowercase();
-            let word: StrDeserializer<'_, Error> = word.as_str().into_deserializer();
-            // An unknown state is never final.
-            Class::deserialize(word).unwrap_or(Class::Unrecognised)
-        }))
+        // An unknown state is never final.
+        Ok(word.map(|word| parse(&word).unwrap_or(Class::Unrecognised)))
+    }
+
+    pub(in crate::case) fn parse(word: &str) -> Option<Class> {
+        let word = word.trim().to_ascii_lowercase().replace([' ', '-'], "_");
+        let word: StrDeserializer<'_, Error> = word.as_str().into_deserializer();
+        Class::deserialize(word).ok()
     }
 }
