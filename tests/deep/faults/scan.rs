@@ -35,6 +35,7 @@ const WAY: &[&str] = &[
     "crates/store/src/batch.rs",
     "crates/provider/src/ask/",
     "crates/provider/src/calibrate.rs",
+    "crates/provider/src/calibrate/locations.rs",
     "crates/provider/src/events.rs",
     "crates/provider/src/inspect.rs",
     "crates/provider/src/get_only.rs",
@@ -218,11 +219,12 @@ fn awaited(code: &str, end: usize) -> &str {
         .rfind(|c: char| !c.is_alphanumeric() && c != '_')
         .map_or(0, |at| at + 1);
     match head.get(start..).unwrap_or("") {
-        // `Box::pin(future)` awaits the future inside it.
+        // `Box::pin(future)` and `future.boxed()` await that future.
         "pin" => {
             let inside = before.strip_suffix(')').unwrap_or("");
             awaited(inside, inside.trim_end().trim_end_matches(',').len())
         }
+        "boxed" => awaited(head, head.rfind('.').unwrap_or(0)),
         name => name,
     }
 }
