@@ -18,6 +18,7 @@ pub mod out;
 pub mod provider;
 pub mod query_files;
 pub mod reconcile;
+pub mod rehearse;
 pub mod replay;
 mod report;
 pub mod resume;
@@ -71,6 +72,9 @@ pub enum Command {
     /// Find the payment tables in your database and write their mapping to the configuration; the
     /// database is only read
     Init(InitArgs),
+    /// Try the configuration on payments that your service has finished, and name each difference;
+    /// nothing is changed
+    Rehearse(rehearse::RehearseArgs),
     /// Practise on a simulated incident in a temporary database
     Demo(DemoArgs),
     /// Print a one-line status for monitoring (exit 0, 1, 2 or 3)
@@ -97,7 +101,11 @@ pub enum Command {
     /// and log the reason
     Acknowledge(findings::AcknowledgeArgs),
     /// Check the configuration, database and providers, and say how to fix each problem
-    Doctor,
+    Doctor {
+        /// Also list the checks that passed and the features that are off
+        #[arg(long)]
+        verbose: bool,
+    },
     /// List or print the built-in provider adapters
     #[command(subcommand)]
     Provider(provider::ProviderCommand),
@@ -283,7 +291,17 @@ async fn command(cli: &Cli, out: &mut Out<'_>) -> CommandResult {
         (Some(Command::Report(args)), [one]) => {
             Box::pin(report::run(args, one, variable, out)).await
         }
-        (Some(Command::Doctor), [one]) => Ok(Box::pin(doctor::run(one, variable, out)).await),
+        (Some(Command::Rehearse(args)), [one]) => {
+            Box::pin(rehearse::run(args, one, variable, out)).await
+        }
+        (Some(Command::Doctor { verbose }), [one]) => {
+            let detail = if *verbose {
+                doctor::Detail::Everything
+            } else {
+                doctor::Detail::Problems
+            };
+            Ok(Box::pin(doctor::run(one, detail, variable, out)).await)
+        }
         (
             Some(
                 Command::Demo(_)

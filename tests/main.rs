@@ -55,6 +55,8 @@ mod reconciliation;
 #[cfg(test)]
 mod recording;
 #[cfg(test)]
+mod rehearse;
+#[cfg(test)]
 mod resume;
 #[cfg(test)]
 mod roles;

@@ -97,7 +97,7 @@ async fn the_example_of_the_manual_finds_a_payment_that_was_refunded_too_much() 
     assert_prints(&check, "2.50");
     let metrics = place.run(&["check", "--audit", "--format", "prometheus"]);
     assert_prints(&metrics, block("text"));
-    let doctor = place.run(&["doctor"]);
+    let doctor = place.run(&["doctor", "--verbose"]);
     assert_prints(&doctor, "ok  rule T1 (rules/refunds.sql)");
 
     run_sql(
@@ -164,7 +164,7 @@ async fn a_rule_that_does_not_fit_the_database_is_not_known() {
     }
 
     assert_eq!(place.run(&["check", "--audit"]).code, 3);
-    let doctor = place.run(&["doctor"]);
+    let doctor = place.run(&["doctor", "--verbose"]);
     let metrics = place.run(&["check", "--audit", "--format", "prometheus"]);
     for (number, (_, message)) in cases.iter().enumerate() {
         let id = format!("T{number}");
@@ -236,7 +236,7 @@ async fn a_rule_that_is_switched_off_is_shown_as_off_and_raises_no_alarm() {
     let off = [FOLDER, "off = [\"I1\", \"T1\"]\n"].concat();
     let check = run(&off, &["check", "--audit"]);
     assert_eq!(check.code, 0, "{check:?}");
-    let doctor = run(&off, &["doctor"]);
+    let doctor = run(&off, &["doctor", "--verbose"]);
     assert_prints(&doctor, "I1: listed under `off` in [rules], unstuck.toml:3");
 }
 

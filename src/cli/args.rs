@@ -74,6 +74,9 @@ pub struct InitArgs {
     /// `not_confirmed`
     #[arg(long)]
     pub yes: bool,
+    /// Turn `[finish]` on without asking, for the steps that pass the rehearsal
+    #[arg(long, conflicts_with = "json")]
+    pub finish: bool,
     /// Print the configuration instead of writing it
     #[arg(long)]
     pub print: bool,

@@ -5,9 +5,11 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
+use super::rehearse::last_result::LastResult;
 use crate::shell::open::Console;
 use config::settings::{Settings, SettingsError};
 use console::world::lesson::Practice;
+use console::world::team::Team;
 use console::world::{SecondOperator, Setup};
 use engine::account::Account;
 use engine::changes::ChangeFeed;
@@ -196,6 +198,10 @@ pub fn consoles(
             team,
             ..
         } = (*settings).clone();
+        let team = Team {
+            rehearsal: LastResult::of(settings, variable).map(|last| last.dated()),
+            ..team
+        };
         let (second, practice) = (SecondOperator::None, Practice::default());
         let setup = Setup {
             context: settings.context(),

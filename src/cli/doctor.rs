@@ -8,12 +8,15 @@ mod responses;
 mod rules;
 
 use super::out::{ExitCode, Out};
+use super::rehearse::last_result::LastResult;
 use crate::cli::connect;
 use config::settings::{OPERATOR, Settings};
 use console::world::Acting;
 use engine::clock;
+use guard::server::{KEY_STORE_FIX, UNMAPPED_KEY_STORE};
 use mapping::own_rules::Replacement;
 use pgconnect::Variable;
+use rehearsal::summary::Standing;
 use store::postgres::PgStore;
 
 /// The result of one check.
@@ -29,6 +32,18 @@ pub enum CheckState {
     Wrong,
     /// The check could not be completed.
     NotKnown,
+}
+
+impl CheckState {
+    /// The position of a problem in the output, or `None` if it is no problem.
+    fn urgency(self) -> Option<u8> {
+        match self {
+            Self::Wrong => Some(0),
+            Self::NotKnown => Some(1),
+            Self::Warning => Some(2),
+            Self::Good | Self::Off => None,
+        }
+    }
 }
 
 /// One line of the output.
@@ -68,9 +83,23 @@ impl Finding {
     }
 }
 
-/// Runs every check and prints the results.
-pub async fn run(settings: &Settings, variable: Variable<'_>, out: &mut Out<'_>) -> ExitCode {
+/// The checks that are printed.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Detail {
+    Problems,
+    Everything,
+}
+
+/// Runs every check. It prints the problems first, and then what was checked and for whom.
+pub async fn run(
+    settings: &Settings,
+    detail: Detail,
+    variable: Variable<'_>,
+    out: &mut Out<'_>,
+) -> ExitCode {
     let mut findings = vec![configuration(settings), person(settings)];
+    findings.extend(LastResult::of(settings, variable).map(|last| rehearsal(&last)));
+    let always_shown = findings.len();
     let store = match connect::patient_store(settings) {
         Ok(store) => {
             findings.extend(database(&store, settings).await);
@@ -85,7 +114,18 @@ pub async fn run(settings: &Settings, variable: Variable<'_>, out: &mut Out<'_>)
     if let Some(config) = &settings.responses {
         findings.extend(responses::findings(config, variable).await);
     }
-    for finding in &findings {
+    let (problems, others): (Vec<_>, Vec<_>) = findings
+        .iter()
+        .enumerate()
+        .partition(|(_, one)| one.standing.urgency().is_some());
+    let mut shown: Vec<&Finding> = problems.into_iter().map(|(_, one)| one).collect();
+    shown.sort_by_key(|one| one.standing.urgency());
+    let is_shown = |(nth, one): &(usize, &Finding)| {
+        *nth < always_shown || one.what.starts_with("actions:") || detail == Detail::Everything
+    };
+    let (listed, hidden): (Vec<_>, Vec<_>) = others.into_iter().partition(is_shown);
+    shown.extend(listed.into_iter().map(|(_, one)| one));
+    for finding in shown {
         let sign = match finding.standing {
             CheckState::Good => "ok",
             CheckState::Off => "--",
@@ -98,7 +138,30 @@ pub async fn run(settings: &Settings, variable: Variable<'_>, out: &mut Out<'_>)
             out.line(&format!("      fix: {fix}"));
         }
     }
+    if !hidden.is_empty() {
+        let passed = hidden
+            .iter()
+            .filter(|(_, one)| one.standing == CheckState::Good)
+            .count();
+        out.line(&format!(
+            "Other checks passed: {passed}. Features that are off: {}. To list them, add --verbose.",
+            hidden.len() - passed
+        ));
+    }
     code(&findings)
+}
+
+/// No result of a rehearsal changes the exit code, so a configuration that passed before still does.
+fn rehearsal(last: &LastResult) -> Finding {
+    let what = format!("rehearsal: {}", last.text);
+    if last.standing == Standing::Agreed {
+        return Finding::good(what);
+    }
+    Finding {
+        standing: CheckState::Warning,
+        what,
+        fix: Some("run unstuck rehearse".to_owned()),
+    }
 }
 
 /// Returns the exit code. A failed check takes precedence over one that could not be completed.
@@ -156,6 +219,11 @@ async fn database(store: &PgStore, settings: &Settings) -> Vec<Finding> {
         responses::drop_table_notes(&mut facts);
     }
     let mut findings = database::facts(&facts, settings);
+    findings.extend(facts.unmapped_key_stores.iter().map(|table| Finding {
+        standing: CheckState::Warning,
+        what: format!("table {table} {UNMAPPED_KEY_STORE}"),
+        fix: Some(KEY_STORE_FIX.to_owned()),
+    }));
     if facts.environment.is_some() {
         findings.push(database::installed(store.differences().await));
     }

@@ -1,34 +1,42 @@
-//! `unstuck init`: finds the payment tables in a database, and writes their mapping to the
-//! configuration.
+//! `unstuck init`: finds the payment tables in a database, rehearses a set-up on them, and writes it to
+//! the configuration.
 //!
 //! It only reads the database, and keeps whatever is already in the configuration.
 
 mod ask;
+mod draft;
 mod json;
+mod next_steps;
 mod presets;
+mod search;
+mod setup;
 mod show;
-
-use std::path::PathBuf;
 
 use super::args::{Common, InitArgs};
 use super::out::{CommandResult, ExitCode, Failure, Out};
+use super::rehearse::{self, last_result};
 use crate::cli::connect;
 use ask::Answers;
-use config::ConfigInputs;
 use config::settings::Settings;
+use discover::commented::{self, LateWorker};
+use discover::write::{self, FinishText, Merged};
 use discover::{
-    Certainty, Discovery, Inspector, Learned, STRIPE, commented, environment, provider_check,
-    provider_section, write,
+    Discovery, Finish, Inspector, Learned, environment, provider_check, provider_section,
 };
-use mapping::Source;
+use draft::Draft;
+use guard::server::key_store_warning;
 use monitor::snapshot::Signal;
 use payments::environment::Environment;
+use payments::evidence::Mode;
 use payments::time::{age, format_duration};
 use pgconnect::Variable;
 use provider::Adapter;
+use rehearsal::history::Step;
+use rehearsal::report::Report;
+use search::{LookUps, WORKER_LIFE};
+use setup::Setup;
 
-/// Inspects the database, asks about uncertain guesses, writes the mapping, and reports how many
-/// payments are open.
+/// Inspects the database, rehearses its guesses, asks what the data cannot tell, and writes the configuration.
 pub async fn run(
     args: &InitArgs,
     common: &Common,
@@ -37,14 +45,15 @@ pub async fn run(
     out: &mut Out<'_>,
 ) -> CommandResult {
     let store = connect::store(settings)?;
-    if !args.json && !args.no_preset {
-        let setup = presets::Setup::new(args, common, variable)?;
-        if Box::pin(setup.use_preset(&store, settings, out)).await? == presets::Outcome::Written {
-            return Ok(ExitCode::Ok);
-        }
+    let setup = Setup::new(args, common, variable)?;
+    if !args.json
+        && !args.no_preset
+        && Box::pin(setup.use_preset(&store, settings, out)).await? == presets::Outcome::Written
+    {
+        return Ok(ExitCode::Ok);
     }
     let inspector = Inspector::new(&store);
-    let mut found = inspector.discover().await?;
+    let found = Box::pin(inspector.discover()).await?;
     if args.json {
         out.json(&json::document(&found.proposal));
         return Ok(ExitCode::Ok);
@@ -55,80 +64,131 @@ pub async fn run(
     for line in show::lines(&found) {
         out.line(&line);
     }
-    let file = config::find(common.config.as_deref(), &ConfigInputs::usual(variable));
-    let before = file
-        .as_deref()
-        .filter(|file| file.exists())
-        .map(config::text_of)
-        .transpose()?;
-    let place = file.unwrap_or_else(|| PathBuf::from("unstuck.toml"));
-    let unchanged =
-        |why: String| Failure::finding(format!("{}: nothing was changed: {why}", place.display()));
-    let read = |text: &str| config::read(&place, text, &config::text_of);
-    let mut base = before.clone().unwrap_or_else(|| write::NEW_FILE.to_owned());
-
     let mut input = std::io::BufReader::new(std::io::stdin());
-    let mut answers = (!args.yes && !args.print).then_some(Answers { input: &mut input });
+    let mut answers = setup
+        .asks_questions()
+        .then_some(Answers { input: &mut input });
+    let mut draft = Box::pin(first_draft(
+        &setup,
+        settings,
+        &inspector,
+        found,
+        answers.as_mut(),
+        out,
+    ))
+    .await?;
+    let look_ups = Box::pin(search::settle_look_ups(&mut draft, answers.as_mut(), out)).await?;
+    let history = &look_ups.rehearsal.history;
+    let finish = inspector
+        .propose_finish(&draft.found, history, &look_ups.charges())
+        .await;
+    let has_finish = settings
+        .mapping
+        .as_ref()
+        .is_some_and(|mapping| mapping.finish.is_some());
+    let (active, report) = if has_finish {
+        let report = Box::pin(look_ups.rehearsal.report(&look_ups.session)).await?;
+        show_rehearsal(&draft, &report, out)?;
+        (None, report)
+    } else {
+        Box::pin(choose_finish(
+            &draft,
+            &finish,
+            &look_ups,
+            answers.as_mut(),
+            out,
+        ))
+        .await?
+    };
+    let finish = FinishText {
+        commented: &commented::finish_block(&draft.schema, &draft.mapping(), &finish),
+        active: active.as_deref(),
+    };
+    // A configuration that cannot be read back is never written.
+    let session = draft.session(finish).await?;
+    for table in &session.server.unmapped_key_stores {
+        out.line(&key_store_warning(table));
+    }
+    let merged = draft.text(finish)?;
+    if args.print {
+        out.block(&merged.text);
+    } else {
+        let written = Box::pin(save(&draft, &merged, out)).await?;
+        if !draft.providers.is_empty() {
+            last_result::keep(&report, &written, variable, out);
+        }
+        Box::pin(next_steps::print(&written, Some(history), out)).await;
+    }
+    if args.finish && active.is_none() && !has_finish {
+        return Err(Failure::finding(
+            "[finish] was not turned on, because no step passed the rehearsal.",
+        ));
+    }
+    Ok(ExitCode::Ok)
+}
+
+/// Settles the tables, the provider and the environment.
+async fn first_draft<'a>(
+    setup: &'a Setup<'a>,
+    settings: &Settings,
+    inspector: &Inspector<'_>,
+    mut found: Discovery,
+    mut answers: Option<&mut Answers<'_>>,
+    out: &mut Out<'_>,
+) -> Result<Draft<'a>, Failure> {
+    let mut base = setup.base();
     let mut providers = settings.providers.clone();
-    let mut has_provider = !read(&base)?.providers.is_empty();
     if let Some(answers) = &mut answers {
         if let Some(table) = ask::payments_table(&mut found, answers, out) {
-            inspector.propose_mapping(&mut found, Some(&table)).await;
+            Box::pin(inspector.propose_mapping(&mut found, Some(&table))).await;
         }
-        if !has_provider
+        if setup.read(&base)?.providers.is_empty()
             && provider_section::uses_stripe(&found)
             && let Some(section) = ask::offer_stripe(answers, out)
         {
             write::append(&mut base, &section);
-            providers = read(&base)?.providers;
-            has_provider = true;
+            providers = setup.read(&base)?.providers;
         }
     }
     let provider = provider_section::choose(&providers, &found);
     let learned = settle(
-        &inspector,
+        inspector,
         &mut found,
         provider,
-        answers.as_mut(),
-        variable,
+        answers.as_deref_mut(),
+        setup.variable,
         out,
     )
     .await;
     found.keep_unnamed();
-    let finish = inspector.propose_finish(&found).await;
-
-    let name = settings.mapping.as_ref().map_or_else(
-        || write::schema_name(&found.database),
-        |mapping| mapping.name.clone(),
-    );
-    let provider_name = provider.map(|adapter| adapter.name.as_str());
-    let future_name = (!has_provider && provider_section::uses_stripe(&found)).then_some(STRIPE);
-    let mut mapping = found.mapping(provider_name.or(future_name));
-    found.name_providers(
-        &mut mapping,
-        provider_name.or(future_name),
-        |kind, method| provider_section::section_name(&providers, kind, method),
-    );
+    if let Some(lease) = found.proposal.assume_lease() {
+        out.line(&format!(
+            "No row shows how long a lease lasts, so {lease} is assumed. A shorter `lease` from your \
+             service's code makes stuck records appear sooner."
+        ));
+    }
     for kind in provider_section::missing(&providers, &found) {
         out.line(&format!(
             "Some payments seem to go to {kind}. To look them up, the configuration needs \
              [providers.{kind}]."
         ));
     }
-    // Only a single provider is implied for rows that do not name theirs.
-    if let (Some(payments), Some(provider)) = (&mut mapping.payments, provider_name)
-        && providers.len() > 1
-        && payments.get("provider").is_none()
-    {
-        payments.set(
-            "provider",
-            Source::Value(provider.to_owned()),
-            Certainty::Unsure,
-        );
-    }
-    if mapping
+    let mut draft = Draft {
+        setup,
+        schema: settings.mapping.as_ref().map_or_else(
+            || write::schema_name(&found.database),
+            |mapping| mapping.name.clone(),
+        ),
+        provider: provider.map(|adapter| adapter.name.to_string()),
+        found,
+        base,
+        providers,
+        links: learned.links,
+        reference: None,
+    };
+    if draft
+        .mapping()
         .payments
-        .as_ref()
         .is_some_and(|payments| payments.get("succeeded").is_none())
     {
         out.line(
@@ -136,46 +196,136 @@ pub async fn run(
              section, for example: succeeded = [\"paid\"]",
         );
     }
-    let provider_comment = (!has_provider).then(|| provider_section::commented(&found));
-    let addition = write::Addition {
-        schema: &name,
-        mapping: &mapping,
-        finish: &finish,
-        links: provider_name.map(|provider| (provider, &learned.links)),
-        provider_comment: provider_comment.as_deref(),
-    };
-    let draft = read(&write::add(&base, &addition).map_err(unchanged)?.text)?;
-    let mut next_step = None;
-    if draft.environments.is_empty() {
-        let mode = learned.mode.filter(|_| draft.policy.mode.is_none());
-        let installed =
-            installed_environment(&Settings::resolve(&common.overrides(), draft, variable)?).await;
-        let environment = installed.unwrap_or_else(|| {
-            let mut proposed = environment::propose(learned.mode);
-            if let Some(answers) = &mut answers {
-                proposed = ask::environment(proposed, answers, out);
-            }
-            if let Some(warning) = environment::mode_warning(&proposed, learned.mode) {
-                out.line(warning);
-            }
-            next_step = Some(environment::next_step(&proposed));
-            proposed
-        });
-        write::append(&mut base, &environment::section(&environment, &name, mode));
-    }
-    let write::Merged { text, suggestions } = write::add(&base, &addition).map_err(unchanged)?;
-    // A configuration that does not parse is never written.
-    let config = read(&text)?;
-    if args.print {
-        out.block(&text);
-        return Ok(ExitCode::Ok);
-    }
-    if let Err(why) = right_now(
-        &Settings::resolve(&common.overrides(), config, variable)?,
+    let text = draft.text(FinishText::default())?.text;
+    if let Some(section) = Box::pin(environment_section(
+        setup,
+        &text,
+        &draft.schema,
+        learned.mode,
+        answers,
         out,
-    )
-    .await
+    ))
+    .await?
     {
+        write::append(&mut draft.base, &section);
+    }
+    Ok(draft)
+}
+
+/// Returns the section of the environment for a configuration that has none. The provider's mode answers the question about it.
+async fn environment_section(
+    setup: &Setup<'_>,
+    text: &str,
+    schema: &str,
+    mode: Option<Mode>,
+    answers: Option<&mut Answers<'_>>,
+    out: &mut Out<'_>,
+) -> Result<Option<String>, Failure> {
+    let config = setup
+        .read(text)
+        .map_err(|failure| setup.unchanged(&failure.why))?;
+    if !config.environments.is_empty() {
+        return Ok(None);
+    }
+    let installed = installed_environment(&setup.settings(text)?).await;
+    let chosen = installed.unwrap_or_else(|| match (answers, mode) {
+        (Some(answers), None) => ask::environment(environment::propose(mode), answers, out),
+        (Some(_) | None, _) => environment::propose(mode),
+    });
+    if let Some(warning) = environment::mode_warning(&chosen, mode) {
+        out.line(warning);
+    }
+    let mode = mode.filter(|_| config.policy.mode.is_none());
+    Ok(Some(environment::section(&chosen, schema, mode)))
+}
+
+fn show_rehearsal(draft: &Draft<'_>, report: &Report, out: &mut Out<'_>) -> Result<(), Failure> {
+    if !draft.providers.is_empty() {
+        let settings = draft
+            .setup
+            .settings(&draft.text(FinishText::default())?.text)?;
+        out.line("");
+        rehearse::print(report, &last_result::summary(report, &settings), out);
+        out.line("");
+    }
+    Ok(())
+}
+
+/// Shows the rehearsal of the proposed `[finish]`. Returns its sections if they are to be turned on,
+/// and the rehearsal of the resulting configuration.
+async fn choose_finish(
+    draft: &Draft<'_>,
+    finish: &Finish,
+    look_ups: &LookUps,
+    answers: Option<&mut Answers<'_>>,
+    out: &mut Out<'_>,
+) -> Result<(Option<String>, Report), Failure> {
+    let can_write = !draft.providers.is_empty() && draft.mapping().is_writable();
+    let nothing = Finish::default();
+    let proven =
+        search::prove_finish(draft, if can_write { finish } else { &nothing }, look_ups).await?;
+    show_rehearsal(draft, &proven.report, out)?;
+    if let Some(mut left_out) = proven.left_out {
+        left_out.differences.retain(|one| one.step.is_some());
+        if !left_out.differences.is_empty() {
+            out.line("These parts of the proposed [finish] do not pass, so their steps stay off:");
+            rehearse::print_differences(&left_out, out);
+            out.line("");
+        }
+    }
+    for step in Step::ALL.into_iter().filter(|_| can_write) {
+        let unknown = finish.step(step).unknown_columns();
+        if finish.step(step).has_example && !unknown.is_empty() {
+            out.line(&format!(
+                "[finish.{}] stays off, because no rule was found for what your service writes to {}.",
+                step.as_str(),
+                unknown.join(", ")
+            ));
+        }
+    }
+    if proven.steps.is_empty() {
+        return Ok((None, proven.report));
+    }
+    let sections = |late_worker: &LateWorker| {
+        commented::finish_sections(&draft.schema, finish, &proven.steps, late_worker)
+    };
+    let mut late_worker = LateWorker::LivesFor(WORKER_LIFE.to_owned());
+    let is_wanted = match answers {
+        Some(answers) => {
+            let is_wanted = draft.setup.args.finish
+                || ask::turn_on_finish(&sections(&late_worker), answers, out);
+            if is_wanted {
+                late_worker = ask::late_worker(WORKER_LIFE, answers, out).unwrap_or(late_worker);
+            }
+            is_wanted
+        }
+        None if draft.setup.args.finish => {
+            out.line(&format!(
+                "No row shows how long a worker outlives its lease, so a resume waits {WORKER_LIFE} for it. Shorten \
+                 `worker_life` if your service allows that."
+            ));
+            true
+        }
+        None => {
+            out.line("That is with the proposed [finish]. To turn it on, run unstuck init --yes --finish.");
+            false
+        }
+    };
+    if is_wanted {
+        return Ok((Some(sections(&late_worker)), proven.report));
+    }
+    Ok((
+        None,
+        Box::pin(look_ups.rehearsal.report(&look_ups.session)).await?,
+    ))
+}
+
+/// Writes the file, and returns its settings.
+async fn save(draft: &Draft<'_>, merged: &Merged, out: &mut Out<'_>) -> Result<Settings, Failure> {
+    let Merged { text, suggestions } = merged;
+    let setup = draft.setup;
+    let settings = setup.settings(text)?;
+    if let Err(why) = right_now(&settings, out).await {
         out.line(&format!(
             "The open payments could not be counted, so the time that one database poll \
              takes was not measured: {why}"
@@ -184,38 +334,36 @@ pub async fn run(
     if !suggestions.is_empty() {
         out.line(
             "unstuck resume can also use the following settings. They were not written, so copy \
-         the ones that apply:",
+             the ones that apply:",
         );
-        out.block(&suggestions);
+        out.block(suggestions);
     }
-    if before.as_ref() == Some(&text) {
+    let place = setup.place.display();
+    if setup.before.as_ref() == Some(text) {
         out.line(&format!(
-            "{} already describes this database. Nothing was changed.",
-            place.display()
+            "{place} already describes this database. Nothing was changed."
         ));
-    } else {
-        write::save(&place, &text).map_err(|why| unchanged(why.to_string()))?;
-        if !has_provider {
-            out.line(
-                "Payments cannot be looked up until you uncomment the provider section in the \
-             configuration file.",
-            );
-        }
-        if let Some(line) = &next_step {
-            out.line(line);
-        }
-        if text.contains(&format!("# {}]", commented::finish_heading(&name))) {
-            out.line(
-                "unstuck resume writes nothing to your tables until you uncomment the finish \
-                 section in the configuration file.",
-            );
-        }
-        out.line(&format!(
-            "The configuration was written to {}. To open the console, run unstuck.",
-            place.display()
-        ));
+        return Ok(settings);
     }
-    Ok(ExitCode::Ok)
+    write::save(&setup.place, text).map_err(|why| setup.unchanged(&why))?;
+    if draft.providers.is_empty() {
+        out.line(
+            "Payments cannot be looked up or rehearsed until you uncomment the provider section in the \
+             configuration file and run unstuck init again.",
+        );
+    }
+    if settings
+        .mapping
+        .as_ref()
+        .is_some_and(|mapping| mapping.finish.is_none())
+        && draft.mapping().is_writable()
+    {
+        out.line("[finish] is off, so unstuck resume writes nothing to your tables.");
+    }
+    out.line(&format!(
+        "The configuration was written to {place}. To open the console, run unstuck."
+    ));
+    Ok(settings)
 }
 
 /// Checks the proposal against the provider, and asks the user about what is still uncertain.

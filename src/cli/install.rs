@@ -1,13 +1,14 @@
 //! `unstuck install`: prints the script for schema `unstuck`, or applies it as the owner of the
 //! database.
 //!
-//! It never uses the console's connection or role, because that role must not be able to install
+//! It never applies it with the console's connection or role, because that role must not be able to install
 //! anything.
 
 use secrecy::SecretString;
 
 use super::args::{Common, InstallArgs};
 use super::out::{CommandResult, ExitCode, Failure, Out};
+use super::rehearse::last_result::LastResult;
 use config::ConfigInputs;
 use config::settings::Overrides;
 use config::settings::Settings;
@@ -41,6 +42,8 @@ pub enum InstallError {
     /// The installation failed and changed nothing.
     #[error("{INSTALL_URL}: nothing was changed: {0}")]
     NotInstalled(#[from] StoreError),
+    #[error("The script could not be generated: {0}")]
+    NoScript(StoreError),
 }
 
 pub async fn run(
@@ -49,17 +52,21 @@ pub async fn run(
     variable: Variable<'_>,
     out: &mut Out<'_>,
 ) -> CommandResult {
-    let mapping = mapping(common, variable)?;
-    let mapping = mapping.as_ref();
+    let settings = settings(common, variable)?;
+    let mapping = settings
+        .as_ref()
+        .and_then(|settings| settings.mapping.as_ref());
     let done = if args.apply {
         apply(args, common, mapping, variable, out).await
     } else {
-        print(args, common, mapping, variable, out).await
+        print(args, common, settings.as_ref(), variable, out).await
     };
     done.map_err(|error| {
         let away = matches!(
             error,
             InstallError::NotInstalled(
+                StoreError::Unreachable { .. } | StoreError::TimedOut { .. }
+            ) | InstallError::NoScript(
                 StoreError::Unreachable { .. } | StoreError::TimedOut { .. }
             )
         );
@@ -69,11 +76,19 @@ pub async fn run(
             Failure::finding(error.to_string())
         }
     })?;
+    if let Some(last) = settings.and_then(|settings| LastResult::of(&settings, variable)) {
+        // The output of --print is a script.
+        if args.apply {
+            out.line(&last.line());
+        } else {
+            out.error(&last.line());
+        }
+    }
     Ok(ExitCode::Ok)
 }
 
-/// Returns the team's mapping if the configuration has one. `None` means the reference tables.
-fn mapping(common: &Common, variable: Variable<'_>) -> Result<Option<Mapping>, Failure> {
+/// Returns the settings if the configuration has a mapping. `None` means the reference tables.
+fn settings(common: &Common, variable: Variable<'_>) -> Result<Option<Settings>, Failure> {
     let config = config::load(common.config.as_deref(), &ConfigInputs::usual(variable))?;
     if config.schemas.is_empty() {
         return Ok(None);
@@ -83,15 +98,14 @@ fn mapping(common: &Common, variable: Variable<'_>) -> Result<Option<Mapping>, F
         .environment
         .clone()
         .filter(|_| !config.environments.is_empty());
-    Ok(Settings::resolve(
+    Ok(Some(Settings::resolve(
         &Overrides {
             environment: named,
             ..common.overrides()
         },
         config,
         variable,
-    )?
-    .mapping)
+    )?))
 }
 
 /// Returns the connection options of the owner, who inspects the tables and installs the schema.
@@ -103,13 +117,26 @@ fn owner(variable: Variable<'_>) -> Result<StoreOptions, InstallError> {
     Ok(StoreOptions::at(Address::read(Some(&address), variable)?))
 }
 
-/// Returns the script for the database's tables. The script for the built-in mapping needs no
-/// database.
-async fn script(mapping: Option<&Mapping>, variable: Variable<'_>) -> Result<Script, InstallError> {
-    Ok(match (mapping, owner(variable)) {
-        (None, Err(InstallError::NoAddress)) => install::script_of(&built_in::schema()),
-        (mapping, owner) => install::script(mapping, &owner?).await?,
-    })
+/// Returns the script for the database's tables, and the ending of its roles' names. Any login that
+/// can read the tables will do for that. The script for the built-in mapping needs no database.
+async fn script_to_print(
+    settings: Option<&Settings>,
+    variable: Variable<'_>,
+) -> Result<(Script, String), InstallError> {
+    let mapping = settings.and_then(|settings| settings.mapping.as_ref());
+    let own = settings.and_then(|settings| settings.database.clone().ok());
+    let options = match (mapping, owner(variable), own) {
+        (None, Err(InstallError::NoAddress), _) => {
+            return Ok((install::script_of(&built_in::schema()), String::new()));
+        }
+        (_, Err(InstallError::NoAddress), Some(own)) => StoreOptions::at(own),
+        (_, owner, _) => owner?,
+    };
+    let script = install::script(mapping, &options).await;
+    let suffix = install::roles(&options).await;
+    script
+        .and_then(|script| Ok((script, suffix?)))
+        .map_err(InstallError::NoScript)
 }
 
 fn warn(script: &Script, out: &mut Out<'_>) {
@@ -121,16 +148,11 @@ fn warn(script: &Script, out: &mut Out<'_>) {
 async fn print(
     args: &InstallArgs,
     common: &Common,
-    mapping: Option<&Mapping>,
+    settings: Option<&Settings>,
     variable: Variable<'_>,
     out: &mut Out<'_>,
 ) -> Result<(), InstallError> {
-    let suffix = if let Ok(options) = owner(variable) {
-        install::roles(&options).await?
-    } else {
-        String::new()
-    };
-    let script = script(mapping, variable).await?;
+    let (script, suffix) = script_to_print(settings, variable).await?;
     warn(&script, out);
     out.block(script.with_roles(&suffix).text());
     if let (Some(name), Some(kind)) = (&common.environment, args.kind) {
@@ -165,7 +187,7 @@ async fn apply(
         .map(EnvironmentKind::from)
         .ok_or(InstallError::NoName)?;
     let options = owner(variable)?;
-    let script = script(mapping, variable).await?;
+    let script = install::script(mapping, &options).await?;
     let suffix = install::roles(&options).await?;
     install::apply(
         &options,

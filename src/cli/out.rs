@@ -136,9 +136,14 @@ impl<'w> Out<'w> {
         }
     }
 
+    /// Whether progress lines replace each other.
+    pub fn is_terminal(&self) -> bool {
+        io::stderr().is_terminal()
+    }
+
     /// Writes a progress line to stderr. On a terminal it replaces the previous one.
     pub fn progress(&mut self, text: &str) {
-        if !io::stderr().is_terminal() {
+        if !self.is_terminal() {
             return self.error(text);
         }
         self.clear_progress();

@@ -97,7 +97,7 @@ fn a_database_that_is_away_is_not_known_and_its_password_is_not_reported() {
             "{unknown} is not known, not empty: {json}"
         );
     }
-    let doctor = away.run(&["doctor"]);
+    let doctor = away.run(&["doctor", "--verbose"]);
     assert_eq!(doctor.code, 1, "it has findings of its own: {doctor:?}");
     assert!(
         doctor.output.contains(" ?  database:") && doctor.output.contains("fix:"),

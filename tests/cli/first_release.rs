@@ -55,7 +55,7 @@ async fn a_query_file_replaces_the_built_in_one_or_is_named_in_a_warning() {
         .file("q/reference/get_unknown.sql", "DELETE FROM payments")
         .file("q/reference/get_log.sql", "SELECT pg_sleep(1)")
         .file("q/reference/do_adopt.sql", "SELECT 1");
-    let doctor = place.run(&["--queries", "q", "doctor"]);
+    let doctor = place.run(&["--queries", "q", "doctor", "--verbose"]);
     assert!(doctor.output.contains("MINE on my table"), "{doctor:?}");
     let check = place.run(&["--queries", "q", "check", "--format", "prometheus"]);
     assert!(

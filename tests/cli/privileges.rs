@@ -29,7 +29,7 @@ fn install(address: &str) -> Ran {
 async fn doctor_names_privileges_beyond_reading_and_how_to_lose_them() {
     let mut ground = Ground::new(Tables::Installed).await;
     ground.run("GRANT CREATE ON SCHEMA public TO PUBLIC").await;
-    let output = console(&ground).run(&["doctor"]).output;
+    let output = console(&ground).run(&["doctor", "--verbose"]).output;
     assert!(
         output.contains("REVOKE CREATE ON SCHEMA public FROM PUBLIC"),
         "{output}"
@@ -37,7 +37,7 @@ async fn doctor_names_privileges_beyond_reading_and_how_to_lose_them() {
     assert!(!output.contains("connect as a role"), "{output}");
     if ground.major_version().await >= 17 {
         ground.run("GRANT MAINTAIN ON payments TO PUBLIC").await;
-        let output = console(&ground).run(&["doctor"]).output;
+        let output = console(&ground).run(&["doctor", "--verbose"]).output;
         assert!(output.contains("MAINTAIN on public.payments"), "{output}");
     }
 }
@@ -72,7 +72,7 @@ async fn an_owner_can_take_over_a_superusers_install_in_a_second_database() {
         .next()
         .unwrap();
     assert!(role.starts_with("unstuck_operator_"), "{installed:?}");
-    let output = console(&ground).run(&["doctor"]).output;
+    let output = console(&ground).run(&["doctor", "--verbose"]).output;
     assert!(
         output.contains(&format!("GRANT {role} TO")) && !output.contains("unstuck_operator "),
         "{output}"

@@ -146,7 +146,10 @@ async fn check_and_doctor_report_the_counts_of_a_file() {
         &["demo/422", "one key of acme"],
     );
     let summary = "access.log; 13 in the last 5 min, of which 3 were 409";
-    assert_has(&place.run(&["doctor"]).output, &[summary, unparsed]);
+    assert_has(
+        &place.run(&["doctor", "--verbose"]).output,
+        &[summary, unparsed],
+    );
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -238,7 +241,10 @@ async fn a_source_that_fails_is_not_known_and_never_zero() {
         &place.run(&["check"]).output,
         &["responses_409=U", "gone.log does not exist"],
     );
-    assert_has(&place.run(&["doctor"]).output, &[" ?  responses: the log"]);
+    assert_has(
+        &place.run(&["doctor", "--verbose"]).output,
+        &[" ?  responses: the log"],
+    );
 }
 
 #[test]

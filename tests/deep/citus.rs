@@ -396,7 +396,7 @@ async fn doctor_and_init_see_the_shards() {
     let place = Place::new()
         .with("UNSTUCK_DATABASE_URL", &url)
         .file("unstuck.toml", TEAM);
-    let output = place.run(&["doctor"]).output;
+    let output = place.run(&["doctor", "--verbose"]).output;
     assert!(output.contains("off on Citus, because"), "{output}");
 
     let by_order = "CREATE INDEX CONCURRENTLY ON charges (\"order_no\")";

@@ -40,7 +40,7 @@ async fn every_shape_uses_the_indexes_that_init_names() {
             .lines()
             .filter_map(|line| line.strip_prefix("Missing index: "))
             .collect();
-        let doctor = shop.place.run(&["doctor"]).output;
+        let doctor = shop.place.run(&["doctor", "--verbose"]).output;
         for statement in named {
             assert!(doctor.contains(statement), "{name}: {doctor}");
             sql::run(&mut shop.admin, statement).await.unwrap();

@@ -123,7 +123,7 @@ async fn what_nobody_confirmed_is_reported_by_init_check_doctor_and_the_first_sc
     for output in [
         &shop.output,
         &shop.place.run(&["check"]).output,
-        &shop.place.run(&["doctor"]).output,
+        &shop.place.run(&["doctor", "--verbose"]).output,
     ] {
         assert!(output.contains(guess), "{output}");
     }

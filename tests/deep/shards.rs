@@ -266,7 +266,7 @@ fn doctor(ground: &Ground, configuration: &str) -> String {
     Place::new()
         .with("UNSTUCK_DATABASE_URL", &ground.url())
         .file("unstuck.toml", configuration)
-        .run(&["doctor"])
+        .run(&["doctor", "--verbose"])
         .output
 }
 

@@ -159,6 +159,7 @@ async fn the_json_of_the_commands_has_the_documented_fields() {
         ),
         ("list", service.json("list stuck --json")),
         ("findings", service.json("findings --json")),
+        ("rehearse", service.json("rehearse --json")),
         ("init", service.json("init --json")),
         ("triage", service.json("triage k-106 --lookup --json")),
         ("triage", service.json("triage k-100 --json")),

@@ -53,24 +53,24 @@ const TOP_UPS: &str = "
     FROM payments;
     INSERT INTO idempotent_requests VALUES ('acct-9', 'r9', 'ERRORED', NULL, NULL, now() - interval '1 hour', now() - interval '1 hour')";
 
-pub(super) async fn service(tables: &str) -> (WatchedDatabase, Place) {
+pub(crate) async fn service(tables: &str) -> (WatchedDatabase, Place) {
     let (database, reader) = made(tables).await;
     let place = Place::new().with("UNSTUCK_DATABASE_URL", reader.to_url_lossy().as_str());
     (database, place)
 }
 
-pub(super) fn configuration(place: &Place) -> String {
+pub(crate) fn configuration(place: &Place) -> String {
     std::fs::read_to_string(place.path().join("unstuck.toml")).unwrap()
 }
 
 /// Runs `init --yes` and returns what it wrote.
-pub(super) fn init(place: &Place) -> String {
+pub(crate) fn init(place: &Place) -> String {
     let ran = place.run(&["init", "--yes"]);
     assert_eq!(ran.code, 0, "{ran:?}");
     configuration(place)
 }
 
-pub(super) fn init_with_answers(place: &Place, answers: &[&str]) -> Ran {
+pub(crate) fn init_with_answers(place: &Place, answers: &[&str]) -> Ran {
     let mut command = place.command(&["init"]);
     command.stdin(Stdio::piped()).stdout(Stdio::piped());
     let mut child = command.spawn().unwrap();
@@ -81,7 +81,7 @@ pub(super) fn init_with_answers(place: &Place, answers: &[&str]) -> Ran {
 }
 
 #[track_caller]
-pub(super) fn assert_has_lines(text: &str, expected: &str) {
+pub(crate) fn assert_has_lines(text: &str, expected: &str) {
     for line in expected
         .lines()
         .map(str::trim)
@@ -131,7 +131,7 @@ async fn a_payment_that_is_written_last_is_linked_through_the_response() {
         in_progress = ["STARTED"]
         done = ["REPLIED"]
         unknown = ["ERRORED"]
-        # lease = "{FILL_IN}"
+        lease = "15m"
         # idempotency_keys = { status = "REPLIED", response_code = 200, response_body = { orderId = "{order}", paymentId = "{payment}" } }
         # payments = { account_id = "{scope}", status = "succeeded", gateway_ref = "{ref}" }
         # idempotency_keys = { status = "REPLIED", response_code = "{FILL_IN}", response_body = "{FILL_IN}" }"#,
@@ -149,7 +149,15 @@ async fn orders_that_were_paid_twice_do_not_turn_the_rule_off() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_person_is_asked_what_rows_cannot_tell() {
     let (_database, place) = service(TOP_UPS).await;
-    let answers = ["several", "no", "90", "90s", "{charge}", "top:{key}"];
+    let answers = [
+        "several",
+        "no",
+        "90",
+        "90s",
+        "staging",
+        "{charge}",
+        "top:{key}",
+    ];
     let ran = init_with_answers(&place, &answers);
     assert_eq!(ran.code, 0, "{ran:?}");
     let text = configuration(&place);

@@ -217,15 +217,15 @@ async fn a_key_of_another_account_teaches_nothing_and_the_file_still_works() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_person_can_add_the_provider_and_name_the_environment() {
+async fn a_person_can_add_the_provider_whose_mode_shows_the_environment() {
     let (_database, place) = service(THEATRE).await;
     let stripe = theatre_stripe(|number| json!({ "order_id": number.to_string() })).await;
     let place = place.with("UNSTUCK_STRIPE_KEY", "rk_test_1");
-    let ran = init_with_answers(&place, &["yes", stripe.url(), "development"]);
+    let ran = init_with_answers(&place, &["yes", stripe.url()]);
     assert_eq!(ran.code, 0, "{ran:?}");
     assert_has_lines(
         &configuration(&place),
-        "[providers.stripe]\nlinks = { order = \"metadata.order_id\" }\n[environments.dev]",
+        "[providers.stripe]\nlinks = { order = \"metadata.order_id\" }\n[environments.staging]",
     );
 }
 

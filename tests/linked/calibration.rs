@@ -65,7 +65,7 @@ async fn the_doctor_reports_mode_rights_links_and_what_was_found() {
     let mut shop = Shop::open().await;
     let output = shop
         .machine(PRODUCTION, "rk_test_1", "")
-        .run(&["doctor"])
+        .run(&["doctor", "--verbose"])
         .output;
     assert!(
         output.contains("Replace the API key in UNSTUCK_STRIPE_KEY with a live key"),
@@ -79,7 +79,7 @@ async fn the_doctor_reports_mode_rights_links_and_what_was_found() {
     let header = "headers = { Stripe-Account = 'acct_1' }";
     let output = shop
         .machine(PRODUCTION, "rk_live_1", header)
-        .run(&["doctor"])
+        .run(&["doctor", "--verbose"])
         .output;
     for line in [
         "ok  provider stripe: live mode; found 1 of 1 recent paid payments",
@@ -92,7 +92,7 @@ async fn the_doctor_reports_mode_rights_links_and_what_was_found() {
     let wrong = format!("{header}\nlinks = {{ order_code = 'metadata.code' }}");
     let output = shop
         .machine(PRODUCTION, "rk_live_1", &wrong)
-        .run(&["doctor"])
+        .run(&["doctor", "--verbose"])
         .output;
     assert!(
         output.contains("pi_1 has metadata.cart. Correct `links`"),
@@ -121,7 +121,9 @@ async fn wrong_links_and_headers_are_refused_with_their_line() {
             "cannot be set here",
         ),
     ] {
-        let ran = shop.machine(PRODUCTION, "rk_live_1", line).run(&["doctor"]);
+        let ran = shop
+            .machine(PRODUCTION, "rk_live_1", line)
+            .run(&["doctor", "--verbose"]);
         let output = format!("{}{}", ran.output, ran.complained);
         assert!(
             output.contains(message) && output.contains("unstuck.toml:6"),

@@ -49,7 +49,9 @@ fn mistakes_in_a_providers_section_say_what_to_do() {
             "may change the method",
         ),
     ] {
-        let ran = Place::new().file("unstuck.toml", section).run(&["doctor"]);
+        let ran = Place::new()
+            .file("unstuck.toml", section)
+            .run(&["doctor", "--verbose"]);
         assert!(
             ran.code == 3 && ran.complained.contains(advice),
             "{section}: {ran:?}"
@@ -60,7 +62,7 @@ fn mistakes_in_a_providers_section_say_what_to_do() {
 #[tokio::test(flavor = "multi_thread")]
 async fn doctor_lists_every_request_and_warns_of_keys_that_can_refund() {
     let (_shop, gateway, place) = Box::pin(shop()).await;
-    let output = place.run(&["doctor"]).output;
+    let output = place.run(&["doctor", "--verbose"]).output;
     for line in [
         "ok  provider vnpay: can send POST /merchant_webapi/api/transaction (status of {payment})",
         " !  provider vnpay: VNPay has no read-only key",
@@ -79,7 +81,10 @@ async fn doctor_lists_every_request_and_warns_of_keys_that_can_refund() {
             "{route} in\n{output}"
         );
     }
-    let output = place.with("TERMINAL", "").run(&["doctor"]).output;
+    let output = place
+        .with("TERMINAL", "")
+        .run(&["doctor", "--verbose"])
+        .output;
     assert!(
         output.contains("TERMINAL must hold the terminal code"),
         "{output}"

@@ -626,6 +626,7 @@ pub fn hostile() -> Snapshot {
 /// What is learned on connecting.
 pub fn facts() -> ServerFacts {
     ServerFacts {
+        unmapped_key_stores: Vec::new(),
         operator_role: "unstuck_operator".to_owned(),
         profile: "reference".into(),
         server: "PostgreSQL 15.18".into(),

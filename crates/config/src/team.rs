@@ -15,6 +15,7 @@ pub fn read(top: &mut Section<'_>) -> Team {
         OwnKey::parse(name, key, &keys).map(|key| keys.push(key))
     });
     Team {
+        rehearsal: None,
         runbooks: table(top, "runbooks", &[aliases::ESCALATED], runbook),
         links: table(top, "links", &[], |_, address| Link::parse(address)),
         filters: table(top, "filters", &[], |name, filter| {

@@ -25,6 +25,7 @@ pub mod one;
 pub mod plan;
 pub mod reader;
 mod second;
+mod setup_notes;
 pub mod steps;
 
 #[derive(Debug)]

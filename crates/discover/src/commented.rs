@@ -1,16 +1,12 @@
-//! The settings that `init` writes commented out, because the user must review them first.
+//! The text of `[finish]`, and of the settings that `init` writes commented out until a person has turned them on.
 //!
-//! A setting has one `#` in front and an explanation has two, so removing one from every line
+//! A commented-out setting has one `#` in front and an explanation has two, so removing one from every line
 //! leaves valid TOML.
 
 use crate::{Assignments, FILL_IN, Finish, FinishStep, Proposal};
+use rehearsal::history::Step;
 use serde_json::Value as Json;
 use toml_edit::{Array, InlineTable, Key, Value};
-
-const LEASE: &str = "\
-## How long after locked_at may a retry take the record? See your service's code. Write a duration such as \"60s\".
-# lease = \"{FILL_IN}\"
-";
 
 const PROVIDER_KEY: &str = "\
 ## The idempotency key that your service sends to the provider. This line is only an example: copy the form from your
@@ -19,7 +15,7 @@ const PROVIDER_KEY: &str = "\
 
 const FINISH: &str = "\
 ## What `unstuck resume` writes to your tables. Nothing is written while this is commented out.
-## Compare it with your service's last transaction, remove one # from each line, and run `unstuck install --apply`.
+## To turn it on, run `unstuck init` again, or remove one # from each line and check it with `unstuck rehearse`.
 ";
 
 const LATE_WORKER: &str = "\
@@ -51,9 +47,6 @@ pub fn section_lines(name: &str, proposal: &Proposal) -> String {
         None => ("payments", "{payment}"),
     };
     let mut lines = String::new();
-    if name == "idempotency_keys" && proposal.needs_lease_duration() {
-        lines.push_str(LEASE);
-    }
     if name == section && !proposal.has_provider_key() {
         lines.push_str(PROVIDER_KEY);
         lines.extend(["# provider_key = { template = \"", template, "\" }\n"]);
@@ -95,6 +88,7 @@ fn step_lines(proposal: &Proposal, step: &FinishStep) -> String {
     }
     lines.extend(setting("idempotency_keys", &step.record));
     lines.extend(setting("payments", &step.payment));
+    lines.extend(setting("orders", &step.order));
     if proposal.outbox.is_some() {
         lines.push_str(&setting("insert.outbox", &step.event).unwrap_or(NO_EVENT.to_owned()));
     }
@@ -102,13 +96,61 @@ fn step_lines(proposal: &Proposal, step: &FinishStep) -> String {
 }
 
 fn setting(key: &str, assignments: &Assignments) -> Option<String> {
-    if assignments.is_empty() {
-        return None;
-    }
-    let table = inline_table(assignments.iter().map(|(column, value)| (column, value)));
     // A name or a status word may hold a line break, which must not end the comment.
-    let line = format!("{key} = {table}").replace('\n', "\n# ");
+    let line = assignment(key, assignments)?.replace('\n', "\n# ");
     Some(format!("# {line}\n"))
+}
+
+fn assignment(key: &str, assignments: &Assignments) -> Option<String> {
+    let table = inline_table(assignments.iter().map(|(column, value)| (column, value)));
+    (!assignments.is_empty()).then(|| format!("{key} = {table}"))
+}
+
+/// What happens when a worker outlives its lease. No row shows that.
+#[derive(Debug, Clone, PartialEq, Eq)]
+pub enum LateWorker {
+    Guarded,
+    /// It is gone after this duration, such as `30m`.
+    LivesFor(String),
+}
+
+/// The sections that turn these steps on.
+pub fn finish_sections(
+    schema: &str,
+    finish: &Finish,
+    steps: &[Step],
+    late_worker: &LateWorker,
+) -> String {
+    let heading = finish_heading(schema);
+    let mut lines = vec![
+        "## What `unstuck resume` writes to your tables. After a change, run `unstuck rehearse` and `unstuck install --apply`.".to_owned(),
+        format!("{heading}]"),
+        match late_worker {
+            LateWorker::Guarded => "late_worker = \"guarded\"".to_owned(),
+            LateWorker::LivesFor(life) => format!("worker_life = {}", Value::from(life)),
+        },
+    ];
+    for step in steps {
+        let FinishStep {
+            record,
+            payment,
+            order,
+            event,
+            ..
+        } = finish.step(*step);
+        lines.push(format!("\n{heading}.{}]", step.as_str()));
+        let rows = [
+            ("idempotency_keys", record),
+            ("payments", payment),
+            ("orders", order),
+            ("insert.outbox", event),
+        ];
+        lines.extend(
+            rows.into_iter()
+                .filter_map(|(key, row)| assignment(key, row)),
+        );
+    }
+    lines.join("\n") + "\n"
 }
 
 fn inline_table<'j>(fields: impl Iterator<Item = (&'j String, &'j Json)>) -> InlineTable {

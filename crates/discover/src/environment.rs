@@ -56,16 +56,6 @@ pub fn section(environment: &Environment, schema: &str, mode: Option<Mode>) -> S
     )
 }
 
-/// Returns the advice to install the schema under the same environment name.
-pub fn next_step(environment: &Environment) -> String {
-    format!(
-        "Before --act can change anything, the database's owner must run: unstuck install \
-         --apply --environment {} --kind {}",
-        environment.name,
-        environment.kind.as_str()
-    )
-}
-
 #[cfg(test)]
 mod tests {
     use super::*;

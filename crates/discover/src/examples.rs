@@ -10,10 +10,12 @@ use super::finish::{Examples, Operation, Outcome, Samples};
 use super::lexicon::Sense as S;
 use super::link::{self, Side};
 use super::names::{senses, words};
-use super::proposal::{Relation, UNFINISHED};
+use super::proposal::Relation;
 use super::row::{self, Row};
 use super::{Certainty, Discovery, ROWS, not_seen, roles, sample};
-use mapping::Source;
+use payments::evidence::Observed;
+use rehearsal::changes::Changes;
+use rehearsal::history::History;
 use store::reading::Given;
 
 /// The newest rows that meet a condition. The columns are listed because the login may not be allowed to read all.
@@ -60,87 +62,62 @@ impl Inspector<'_> {
         link::from_rows(&mut records, &mut payments, &finished, &named);
     }
 
-    pub(super) async fn read_samples(&self, found: &Discovery) -> Samples {
-        let mut samples = Samples {
-            succeeded: self.read_examples(found, Outcome::Succeeded).await,
-            failed: self.read_examples(found, Outcome::Failed).await,
-            ..Samples::default()
-        };
-        if let Some(payments) = found.payments() {
-            samples.unfinished_payments = self.rows_in_states(payments, UNFINISHED).await;
+    pub(super) async fn read_samples(
+        &self,
+        found: &Discovery,
+        history: &History,
+        charges: &[Option<&Observed>],
+    ) -> Samples {
+        Samples {
+            succeeded: self
+                .read_examples(found, history, charges, Outcome::Succeeded)
+                .await,
+            failed: self
+                .read_examples(found, history, charges, Outcome::Failed)
+                .await,
         }
-        if let Some(records) = found.separate_records() {
-            samples.unfinished_records = self.rows_in_states(records, &["in_progress"]).await;
-        }
-        samples
     }
 
-    /// Payments with this outcome together with their records. Where none can be paired, each is read alone.
-    async fn read_examples(&self, found: &Discovery, outcome: Outcome) -> Examples {
-        let mut payments = Vec::new();
+    /// The operations of the history with this outcome. Payments that no record leads to are read alone.
+    async fn read_examples(
+        &self,
+        found: &Discovery,
+        history: &History,
+        charges: &[Option<&Observed>],
+        outcome: Outcome,
+    ) -> Examples {
+        let changes = Changes::learn(history, outcome.in_history());
+        let all = history
+            .operations
+            .iter()
+            .zip(charges.iter().copied().chain(std::iter::repeat(None)));
+        let mut operations: Vec<Operation> = all
+            .filter(|(operation, _)| operation.outcome == outcome.in_history())
+            .map(|(operation, charge)| {
+                Operation::new(operation, charge, changes.finished_at(history, operation))
+            })
+            .collect();
+        // A payment that failed before it reached the provider is no example of a decline.
+        if operations.iter().any(Operation::has_charge) {
+            operations.retain(Operation::has_charge);
+        }
         let mut events = Vec::new();
         if let Some(mapped) = found.payments() {
-            payments = self.rows_in_states(mapped, &[outcome.state()]).await;
+            if operations.iter().all(|one| one.payment.is_none()) {
+                let alone = self.rows_in_states(mapped, &[outcome.state()]).await;
+                operations.extend(alone.into_iter().map(Operation::of_payment));
+            }
+            let payments: Vec<Row> = operations
+                .iter()
+                .filter_map(|one| one.payment.clone())
+                .collect();
             events = self.read_events(found, mapped.1, &payments).await;
         }
-        let mut operations = self.pair_with_records(found, &payments).await;
-        if operations.is_empty() {
-            operations.extend(payments.into_iter().map(|payment| Operation {
-                payment: Some(payment),
-                record: None,
-            }));
-            if let Some(records) = found.separate_records()
-                && let Some(condition) = record_outcome(records, outcome)
-            {
-                let alone = self.newest(records, &condition, &[]).await;
-                operations.extend(alone.into_iter().map(|record| Operation {
-                    payment: None,
-                    record: Some(record),
-                }));
-            }
+        Examples {
+            operations,
+            events,
+            changes,
         }
-        Examples { operations, events }
-    }
-
-    async fn pair_with_records(&self, found: &Discovery, payments: &[Row]) -> Vec<Operation> {
-        let Some((records, (_, payment_roles))) = found.separate_records().zip(found.payments())
-        else {
-            return Vec::new();
-        };
-        let Some(pairs) = link_columns(records, payment_roles) else {
-            return Vec::new();
-        };
-        let Some(finished) = records.1.condition(records.0, &["done", "failed"]) else {
-            return Vec::new();
-        };
-        let mut conditions = vec![format!("({finished})")];
-        let mut given = Vec::new();
-        for (number, (on_record, on_payment)) in (1..).zip(&pairs) {
-            conditions.push(format!("({})::text = ANY (${number})", on_record.sql));
-            let values = payments
-                .iter()
-                .filter_map(|payment| row::column_text(payment, on_payment));
-            given.push(Given::Texts(values.collect()));
-        }
-        let candidates = self
-            .newest(records, &conditions.join(" AND "), &given)
-            .await;
-        let belong_together = |record: &Row, payment: &Row| {
-            pairs.iter().all(|(on_record, on_payment)| {
-                let value = row::column_text(payment, on_payment);
-                value.is_some() && value == on_record.value(record)
-            })
-        };
-        let pair = |payment: &Row| {
-            let record = candidates
-                .iter()
-                .find(|record| belong_together(record, payment))?;
-            Some(Operation {
-                record: Some(record.clone()),
-                payment: Some(payment.clone()),
-            })
-        };
-        payments.iter().filter_map(pair).collect()
     }
 
     /// The outbox rows about these payments, each with its payment's id.
@@ -246,58 +223,4 @@ impl Inspector<'_> {
 
 fn mapped<'s>(side: &'s Side<'_>) -> Mapped<'s> {
     (side.table, side.relation)
-}
-
-/// The condition for a record with this outcome, where no payment can tell it.
-fn record_outcome((table, records): Mapped<'_>, outcome: Outcome) -> Option<String> {
-    let finished = records.condition(table, &["done", "failed"])?;
-    match (records.expression(table, "response_code"), outcome) {
-        (Some(code), Outcome::Succeeded) => {
-            Some(format!("({finished}) AND {code} BETWEEN 200 AND 201"))
-        }
-        // Other client errors, such as a validation error, do not show how a decline is answered.
-        (Some(code), Outcome::Failed) => Some(format!("({finished}) AND {code} = 402")),
-        (None, Outcome::Succeeded) => records.condition(table, &["done"]),
-        (None, Outcome::Failed) => records.condition(table, &["failed"]),
-    }
-}
-
-/// The record's side of one part of the link.
-struct RecordValue {
-    sql: String,
-    /// The column, followed by the JSON keys that `sql` follows in it.
-    path: Vec<String>,
-}
-
-impl RecordValue {
-    fn value(&self, record: &Row) -> Option<String> {
-        let (column, keys) = self.path.split_first()?;
-        row::text(keys.iter().try_fold(record.get(column)?, Value::get)?)
-    }
-}
-
-/// The values of a record that the link compares, each with the payment's column.
-fn link_columns(records: Mapped<'_>, payments: &Relation) -> Option<Vec<(RecordValue, String)>> {
-    let (table, roles) = records;
-    let Source::Parts(parts) = &payments.get("record")?.source else {
-        return None;
-    };
-    let mut pairs = Vec::new();
-    for (role, on_payment) in parts {
-        let mut on_record = Vec::new();
-        if let Source::Sql(sql) = &roles.get(role)?.source {
-            let mut path = vec![roles.column("response_body")?.to_owned()];
-            path.extend(super::catalogue::literals(sql));
-            let sql = sql.clone();
-            on_record.push(RecordValue { sql, path });
-        }
-        for name in roles.words(role) {
-            on_record.push(RecordValue {
-                sql: table.column(name)?.written.clone(),
-                path: vec![name.clone()],
-            });
-        }
-        pairs.extend(on_record.into_iter().zip(on_payment.iter().cloned()));
-    }
-    Some(pairs)
 }

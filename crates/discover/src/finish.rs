@@ -2,16 +2,22 @@
 //!
 //! Pure. No value of a row is copied unless it is a status word, a response code, or fixed wording (see `template`).
 
+mod sql;
 mod template;
 
 use std::collections::BTreeMap;
 
-use serde_json::Value;
+use payments::evidence::Observed;
+use payments::time::Instant;
+use rehearsal::changes::{Change, Changes, is_counter};
+use rehearsal::history::{self, Part};
+use rehearsal::value::decoded;
+use serde_json::{Value, json};
 
 use super::Discovery;
 use super::catalogue::{Column, Kind, Table};
 use super::lexicon::Sense as S;
-use super::names::senses;
+use super::names::{senses, words};
 use super::proposal::Relation;
 use super::row::{self, Row};
 use super::states::{MappedState, marked};
@@ -32,8 +38,39 @@ pub struct FinishStep {
     pub has_example: bool,
     pub record: Assignments,
     pub payment: Assignments,
+    pub order: Assignments,
     /// The row to insert into the outbox.
     pub event: Assignments,
+}
+
+impl Finish {
+    pub fn step(&self, step: history::Step) -> &FinishStep {
+        match step {
+            history::Step::Adopt => &self.adopt,
+            history::Step::Fail => &self.fail,
+        }
+    }
+}
+
+impl FinishStep {
+    fn assignments(&self) -> impl Iterator<Item = &(String, Value)> {
+        [&self.record, &self.payment, &self.order, &self.event]
+            .into_iter()
+            .flatten()
+    }
+
+    /// The columns whose value a person has to supply.
+    pub fn unknown_columns(&self) -> Vec<&str> {
+        let unknown = self
+            .assignments()
+            .filter(|(_, value)| value.to_string().contains(FILL_IN));
+        unknown.map(|(column, _)| column.as_str()).collect()
+    }
+
+    /// Whether it has an example and a value for every column.
+    pub fn is_complete(&self) -> bool {
+        self.has_example && self.assignments().next().is_some() && self.unknown_columns().is_empty()
+    }
 }
 
 /// Column names with their values, in the table's order.
@@ -54,6 +91,13 @@ impl Outcome {
         }
     }
 
+    pub(super) fn in_history(self) -> history::Outcome {
+        match self {
+            Self::Succeeded => history::Outcome::Paid,
+            Self::Failed => history::Outcome::Declined,
+        }
+    }
+
     /// Whether a name such as `paid_at` or `payment.failed` announces this outcome.
     fn is_named_by(self, name: &str) -> bool {
         let state = match self {
@@ -65,9 +109,54 @@ impl Outcome {
 }
 
 /// A finished record, a finished payment, or both.
+#[derive(Default)]
 pub(super) struct Operation {
     pub(super) record: Option<Row>,
     pub(super) payment: Option<Row>,
+    order: Option<Row>,
+    /// What a resume would know of its charge, by the names of the placeholders.
+    charge: Option<Row>,
+    /// The time at which it was finished, and the seconds by which its local times are ahead of UTC.
+    finished_at: Option<(Instant, i64)>,
+}
+
+impl Operation {
+    pub(super) fn new(
+        operation: &history::Operation,
+        charge: Option<&Observed>,
+        finished_at: Instant,
+    ) -> Self {
+        let stored = operation.detail.record.provider_ref.as_ref();
+        let facts = match charge {
+            Some(charge) => json!({
+                "ref": charge.provider_ref,
+                "reason": charge.raw,
+                "amount_minor": charge.money.amount,
+                "currency": charge.money().currency.code(),
+                "currency_lower": charge.money.currency.to_lowercase(),
+                "order": charge.order,
+            }),
+            None => json!(stored.map(|stored| json!({ "ref": stored }))),
+        };
+        Self {
+            record: operation.row(Part::Record).cloned(),
+            payment: operation.row(Part::Payment).cloned(),
+            order: operation.row(Part::Order).cloned(),
+            charge: facts.as_object().cloned(),
+            finished_at: Some((finished_at, operation.utc_offset)),
+        }
+    }
+
+    pub(super) fn of_payment(payment: Row) -> Self {
+        Self {
+            payment: Some(payment),
+            ..Self::default()
+        }
+    }
+
+    pub(super) fn has_charge(&self) -> bool {
+        self.charge.is_some()
+    }
 }
 
 /// Recent operations with one outcome, newest first.
@@ -76,14 +165,13 @@ pub(super) struct Examples {
     pub(super) operations: Vec<Operation>,
     /// Outbox rows, each with the id of its payment.
     pub(super) events: Vec<(String, Row)>,
+    pub(super) changes: Changes,
 }
 
 #[derive(Default)]
 pub(super) struct Samples {
     pub(super) succeeded: Examples,
     pub(super) failed: Examples,
-    pub(super) unfinished_records: Vec<Row>,
-    pub(super) unfinished_payments: Vec<Row>,
 }
 
 pub(super) fn propose(found: &Discovery, samples: &Samples) -> Finish {
@@ -98,7 +186,7 @@ fn step(found: &Discovery, samples: &Samples, outcome: Outcome) -> FinishStep {
         Outcome::Succeeded => &samples.succeeded,
         Outcome::Failed => &samples.failed,
     };
-    let templater = Templater::new(found, outcome);
+    let templater = Templater::new(found, outcome, &examples.changes);
     let mut step = FinishStep {
         has_example: !examples.operations.is_empty(),
         ..FinishStep::default()
@@ -107,7 +195,7 @@ fn step(found: &Discovery, samples: &Samples, outcome: Outcome) -> FinishStep {
     if let Some(mapped) = found.separate_records() {
         let rows = operations().filter_map(|one| Some((one, one.record.as_ref()?)));
         let finished = Finished::new(&templater, mapped, rows);
-        step.record = finished.record(&samples.unfinished_records);
+        step.record = finished.record();
     }
     if let Some(mapped) = found.payments() {
         let rows = operations().filter_map(|one| Some((one, one.payment.as_ref()?)));
@@ -115,13 +203,32 @@ fn step(found: &Discovery, samples: &Samples, outcome: Outcome) -> FinishStep {
         step.payment = if found.proposal.inserts_payment() {
             finished.inserted_payment()
         } else {
-            finished.updated_payment(&samples.unfinished_payments)
+            finished.updated_payment()
         };
         if let Some(outbox) = found.outbox() {
             let rows = operations()
                 .filter_map(|one| Some((one, event_of(one, mapped.1, examples, outcome)?)));
             step.event = Finished::new(&templater, outbox, rows).event();
         }
+    }
+    // The order of a declined payment is left alone, because the customer may pay it in another way.
+    if let Some(order) = found
+        .related
+        .order
+        .as_ref()
+        .filter(|_| outcome == Outcome::Succeeded)
+        && let Some(roles) = order.relation()
+    {
+        let rows: Vec<_> = operations()
+            .filter_map(|one| Some((one, one.order.as_ref()?)))
+            .collect();
+        let finished = Finished {
+            templater: &templater,
+            table: &order.table,
+            roles: &roles,
+            rows,
+        };
+        step.order = finished.order();
     }
     step
 }
@@ -189,7 +296,7 @@ impl<'a> Finished<'a> {
             .collect()
     }
 
-    fn record(&self, unfinished: &[Row]) -> Assignments {
+    fn record(&self) -> Assignments {
         self.assign(|column, role| match role {
             Some("status") => Some(self.status(column, self.record_state())),
             Some("recovery_point" | "response_code") => {
@@ -202,11 +309,16 @@ impl<'a> Finished<'a> {
             }
             Some("payment_id") => self.unless_always_null(column, FILL_IN),
             Some("updated_at") => Some("{now}".into()),
-            Some("lease_until" | "locked_at" | "lease_holder") => {
-                self.is_always_null(column).then(|| "{null}".into())
+            _ if self.roles.column("expires_at") == Some(&column.name)
+                && self.is_always_set(column) =>
+            {
+                Some(self.template(column))
             }
-            Some(_) => None,
-            None => self.written_at_finish(column, unfinished),
+            Some("lease_until" | "locked_at" | "lease_holder") if self.is_always_null(column) => {
+                Some("{null}".into())
+            }
+            Some("attempt") => None,
+            Some(_) | None => self.written_at_finish(Part::Record, column),
         })
     }
 
@@ -218,7 +330,7 @@ impl<'a> Finished<'a> {
         }
     }
 
-    fn updated_payment(&self, unfinished: &[Row]) -> Assignments {
+    fn updated_payment(&self) -> Assignments {
         self.assign(|column, role| match role {
             Some("status") => Some(self.status(column, self.templater.outcome.state())),
             // `{ref}` is the id of the charge, and must not replace that of its Checkout Session.
@@ -233,9 +345,57 @@ impl<'a> Finished<'a> {
                 self.unless_always_null(column, "{ref}")
             }
             Some("updated_at") => Some("{now}".into()),
-            Some(_) => None,
-            None => self.written_at_finish(column, unfinished),
+            Some(_) | None => self.written_at_finish(Part::Payment, column),
         })
+    }
+
+    fn order(&self) -> Assignments {
+        if self.rows.is_empty() {
+            return Vec::new();
+        }
+        self.assign(|column, role| {
+            let is_changed = self
+                .templater
+                .changes
+                .of(Part::Order, &column.name)
+                .is_proven();
+            let name = senses(&column.name);
+            if role == Some("status") || (is_changed && name.last() == Some(&Some(S::Status))) {
+                self.first_paid_status(column)
+            } else if name.contains(&Some(S::Updated))
+                && matches!(column.kind(), Kind::Instant | Kind::LocalTime)
+            {
+                Some("{now}".into())
+            } else {
+                self.written_at_finish(Part::Order, column)
+            }
+        })
+    }
+
+    /// Paid orders move on, as to `shipped`. The status that payment gives them says so, or else is that of the newest one.
+    fn first_paid_status(&self, column: &Column) -> Option<Value> {
+        let mapped = self.roles.words("paid");
+        let is_mapped = |word: &&str| {
+            self.roles.column("status") != Some(&column.name)
+                || mapped.iter().any(|paid| paid == word)
+        };
+        let seen = self
+            .rows
+            .iter()
+            .filter_map(|(_, row)| row.get(&column.name)?.as_str());
+        let seen: Vec<&str> = seen.filter(is_mapped).collect();
+        let mut known = seen.iter().copied().chain(
+            mapped
+                .iter()
+                .map(String::as_str)
+                .filter(|_| self.roles.column("status") == Some(&column.name)),
+        );
+        let says_paid = known.find(|word| {
+            words(word).iter().any(|part| part == "paid")
+                && marked(word) == Some(MappedState::Succeeded)
+        });
+        let word = says_paid.or(seen.first().copied()).map(Value::from);
+        word.or_else(|| self.first(column).cloned())
     }
 
     /// The console fills in order, amount, currency, link and creation time by itself.
@@ -276,8 +436,8 @@ impl<'a> Finished<'a> {
         })
     }
 
-    /// The value of a column without a role, if the service sets it when it finishes.
-    fn written_at_finish(&self, column: &Column, unfinished: &[Row]) -> Option<Value> {
+    /// The value of a column, if the service sets it when it finishes.
+    fn written_at_finish(&self, part: Part, column: &Column) -> Option<Value> {
         let outcome = self.templater.outcome;
         let name = senses(&column.name);
         let is_time = matches!(column.kind(), Kind::Instant | Kind::LocalTime);
@@ -285,12 +445,38 @@ impl<'a> Finished<'a> {
             || is_time && name.contains(&Some(S::Processed))
             || name.contains(&Some(S::Response))
             || outcome == Outcome::Failed && name.contains(&Some(S::Reason));
-        let is_set_late = if unfinished.is_empty() {
-            name_says_so && !column.required
-        } else {
-            unfinished.iter().all(|row| row::is_null(row, &column.name))
-        };
-        (is_set_late && self.is_always_set(column)).then(|| self.template(column))
+        match self.templater.changes.of(part, &column.name) {
+            Change::Set { before } if before.is_i64() && is_counter(&column.name) => {
+                Some(sql::expression(&format!("{} + 1", column.written)))
+            }
+            Change::Set { .. } | Change::Moved { .. } => Some(self.template(column)),
+            Change::Keys(keys) => {
+                let changed =
+                    self.templater
+                        .changed_keys(&[&column.name], keys, &self.samples(column));
+                Some(if self.is_merged(part, column) {
+                    changed
+                } else {
+                    sql::expression(&format!(
+                        "{}::jsonb || {}",
+                        column.written,
+                        sql::document(&changed)
+                    ))
+                })
+            }
+            Change::Unclear => {
+                (name_says_so && self.is_always_set(column)).then(|| self.template(column))
+            }
+            Change::Kept => None,
+        }
+    }
+
+    /// Whether `[finish]` sets the keys of a document in this column, and keeps its others.
+    fn is_merged(&self, part: Part, column: &Column) -> bool {
+        let is_read_in_part = self.roles.entries.iter().any(
+            |entry| matches!(&entry.source, Source::Sql(sql) if sql.contains(&column.written)),
+        );
+        is_read_in_part || (part != Part::Record && column.kind() == Kind::Json)
     }
 
     /// The status of the examples, or without any, the mapping's only word for the state.
@@ -327,16 +513,16 @@ impl<'a> Finished<'a> {
         (!self.is_always_null(column)).then(|| placeholder.into())
     }
 
+    fn samples(&self, column: &Column) -> Vec<Sample<'a>> {
+        let sample = |(operation, row): &(&'a Operation, &'a Row)| Sample {
+            operation,
+            value: row.get(&column.name).cloned().unwrap_or_default(),
+        };
+        self.rows.iter().map(sample).collect()
+    }
+
     fn template(&self, column: &Column) -> Value {
-        let samples: Vec<Sample<'_>> = self
-            .rows
-            .iter()
-            .map(|(operation, row)| Sample {
-                operation,
-                value: row.get(&column.name).map(row::parsed).unwrap_or_default(),
-            })
-            .collect();
-        self.templater.column(column, &samples)
+        self.templater.column(column, &self.samples(column))
     }
 }
 
@@ -346,7 +532,7 @@ fn shape(roles: &Relation, row: &Row) -> String {
         .map(|role| roles.column(role).and_then(|column| row.get(column)));
     let keys: Vec<_> = row
         .values()
-        .flat_map(|value| row::paths(&row::parsed(value)))
+        .flat_map(|value| row::paths(&decoded(value)))
         .collect();
     format!("{words:?} {keys:?}")
 }

@@ -6,6 +6,8 @@
 mod assemble;
 mod catalogue;
 pub mod commented;
+mod documents;
+mod empty_keys;
 pub mod environment;
 mod evidence;
 mod examples;
@@ -27,6 +29,7 @@ pub mod presets;
 mod proposal;
 pub mod provider_check;
 mod provider_ids;
+mod provider_key;
 pub mod provider_section;
 mod read;
 mod records;
@@ -52,13 +55,16 @@ pub use known_providers::KNOWN_PROVIDERS;
 pub use learn::{FoundCharge, Learned, PaidPayment, PaidSample};
 pub use methods::{Methods, STRIPE};
 pub use order::Order;
-pub use proposal::{Entry, Proposal, Relation};
+pub use proposal::{ASSUMED_LEASE, Entry, Proposal, Relation};
 pub use read::MOST_SAMPLED_TABLES;
 pub use related::{Related, UnpaidOrders};
 pub use sample::Orders;
 
+use ::payments::evidence::Observed;
 use mapping::Source;
 use monitor::store_error::StoreError;
+use rehearsal::changes::{Change, Changes};
+use rehearsal::history::{History, Outcome, Part};
 use store::postgres::PgStore;
 
 /// The timeout for reading the catalogue. One with 10,000 tables takes a few seconds.
@@ -141,6 +147,21 @@ impl Discovery {
         }
     }
 
+    /// Maps the records' expiry as their lease too, if it is near while they are open and far once they are done.
+    pub fn learn_lease(&mut self, history: &History) {
+        let changes = Changes::learn(history, Outcome::Paid);
+        if let Some(records) = &mut self.proposal.records
+            && records
+                .get("lease_until")
+                .or(records.get("locked_at"))
+                .is_none()
+            && let Some(column) = records.column("expires_at").map(str::to_owned)
+            && matches!(changes.of(Part::Record, &column), Change::Moved { .. })
+        {
+            records.set("lease_until", Source::One(column), Certainty::Sure);
+        }
+    }
+
     /// Records unmapped status values in the proposal, so that the console warns about them.
     pub fn keep_unnamed(&mut self) {
         for relation in self
@@ -192,7 +213,7 @@ impl<'s> Inspector<'s> {
                 read::everything(reading).await
             })
             .await?;
-        self.propose_mapping(&mut found, None).await;
+        Box::pin(self.propose_mapping(&mut found, None)).await;
         Ok(found)
     }
 
@@ -219,6 +240,8 @@ impl<'s> Inspector<'s> {
             }
         }
         found.proposal = propose(&found.tables, payments);
+        self.drop_empty_keys(found).await;
+        self.find_document_records(found).await;
         let proposal = &mut found.proposal;
         for relation in proposal.payments.iter_mut().chain(&mut proposal.records) {
             if let Some(table) = found
@@ -231,6 +254,7 @@ impl<'s> Inspector<'s> {
             }
         }
         self.find_link_in_rows(found).await;
+        self.find_in_payment_documents(found).await;
         if let Some((table, payments)) = found.payments() {
             let asked = self.store.read_interactive(ROWS, WHAT, async |reading| {
                 sample::orders(table, payments, reading).await
@@ -248,9 +272,15 @@ impl<'s> Inspector<'s> {
         self.follow_order(found).await;
     }
 
-    /// Proposes what resume should write, from rows that the service finished itself. Call it once the mapping is settled.
-    pub async fn propose_finish(&self, found: &Discovery) -> Finish {
-        finish::propose(found, &self.read_samples(found).await)
+    /// Proposes what resume should write, from rows that the service finished itself. `charges` has
+    /// the charge that was found for each operation of the history.
+    pub async fn propose_finish(
+        &self,
+        found: &Discovery,
+        history: &History,
+        charges: &[Option<&Observed>],
+    ) -> Finish {
+        finish::propose(found, &self.read_samples(found, history, charges).await)
     }
 }
 

@@ -24,6 +24,9 @@ const MATCHED: usize = 50;
 /// An unfamiliar status means paid if it has this many paid orders for each unpaid one.
 const NEARLY_ALL: usize = 20;
 
+/// An unfamiliar status needs this many paid orders, or half of all of them.
+const LEAST_PAID: usize = 5;
+
 /// The orders that the payments belong to. They may be the payments' own rows.
 #[derive(Debug, Clone, PartialEq)]
 pub struct Order {
@@ -36,6 +39,8 @@ pub struct Order {
     pub(super) key: Column,
     /// The code that customers quote.
     pub code: Option<Column>,
+    /// The SQL of that code, where it is a key of a JSON column.
+    code_in_document: Option<String>,
     pub(super) currency: Option<(Field, Certainty)>,
     pub(super) email: Option<Field>,
     pub(super) status: Option<Column>,
@@ -77,6 +82,9 @@ impl Inspector<'_> {
             email: field::email(parent.table, tables),
             ..Order::new(parent.table, parent.target, Some(parent.hop()))
         };
+        if order.code.is_none() {
+            order.code_in_document = self.find_order_number(parent.table).await;
+        }
         self.read_order_states(&mut order, table, payments).await;
         Some(order)
     }
@@ -184,6 +192,7 @@ impl Order {
             target: target.clone(),
             key: target.clone(),
             code: identity::order_code(table).cloned(),
+            code_in_document: None,
             currency: None,
             email: None,
             status: None,
@@ -207,6 +216,8 @@ impl Order {
         let mut relation = Relation::new(&self.table, Sure);
         if let Some(code) = self.code.as_ref().filter(|code| **code != self.key) {
             relation.set("code", one(code), Sure);
+        } else if let Some(sql) = &self.code_in_document {
+            relation.set("code", Source::Sql(sql.clone()), Sure);
         }
         if let Some((currency, certainty)) = &self.currency {
             relation.set("currency", currency.source(), *certainty);
@@ -252,6 +263,9 @@ fn sort_statuses(status: Option<&Column>, rows: &[Values]) -> (Vec<String>, Vec<
         }
     }
     let words: Vec<String> = counts.keys().cloned().collect();
+    // A few stuck orders have paid payments too, and they may be the only ones with their status.
+    let all_paid: usize = counts.values().map(|count| count.paid).sum();
+    let least = LEAST_PAID.min(all_paid.div_ceil(2)).max(2);
     let mut paid = Vec::new();
     let mut ended = Vec::new();
     for ((word, count), state) in counts.into_iter().zip(states(&words)) {
@@ -266,7 +280,7 @@ fn sort_statuses(status: Option<&Column>, rows: &[Values]) -> (Vec<String>, Vec<
             Some(MappedState::Created) => false,
             _ if word.eq_ignore_ascii_case("pending") || says_unpaid(&word) => false,
             Some(MappedState::Open | MappedState::Unknown) | None => {
-                count.paid > count.unpaid.saturating_mul(NEARLY_ALL)
+                count.paid >= least && count.paid > count.unpaid.saturating_mul(NEARLY_ALL)
             }
         };
         if is_paid {
@@ -307,6 +321,14 @@ fn paid_flag(table: &Table) -> Option<Source> {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn one_stuck_order_does_not_make_its_status_paid() {
+        let order = |status: &str| Values::of(&[status, "true", "true"]);
+        let mut rows: Vec<Values> = (0..30).map(|_| order("verschickt")).collect();
+        rows.push(order("reserviert"));
+        assert_eq!(sort_statuses(None, &rows).0, ["verschickt"]);
+    }
 
     #[test]
     fn waiting_for_payment_is_unpaid_and_waiting_for_shipment_is_not() {

@@ -8,6 +8,9 @@ use mapping::Source;
 /// The states of a payment whose outcome is not stored yet.
 pub(super) const UNFINISHED: &[&str] = &["created", "open", "unknown"];
 
+/// The lease that is written unless a person names one. One that is too long only delays a resume.
+pub const ASSUMED_LEASE: &str = "15m";
+
 /// The roles whose values are status words or settings, and not the names of columns.
 const NOT_COLUMNS: &[&str] = &[
     "created",
@@ -108,6 +111,23 @@ impl Proposal {
             let has = |role| records.get(role).is_some();
             has("locked_at") && !has("lease_until") && !has("lease")
         })
+    }
+
+    /// Sets a long lease where none is known, and returns it.
+    pub fn assume_lease(&mut self) -> Option<&'static str> {
+        let is_needed = self.needs_lease_duration();
+        let records = self.records.as_mut().filter(|_| is_needed)?;
+        records.set(
+            "lease",
+            Source::One(ASSUMED_LEASE.to_owned()),
+            Certainty::Sure,
+        );
+        Some(ASSUMED_LEASE)
+    }
+
+    /// Whether `[finish]` can write the payments. Nothing can be written to a SELECT.
+    pub fn is_writable(&self) -> bool {
+        !self.payments.as_ref().is_some_and(Relation::is_select)
     }
 
     pub fn has_provider_key(&self) -> bool {

@@ -1,9 +1,9 @@
 //! `[providers.NAME]`: which provider the payments go to, the text of its section, and its links.
 
 use crate::{Discovery, STRIPE};
-use payments::links::Links;
+use payments::links::{LinkColumn, Links};
 use provider::Adapter;
-use toml_edit::{DocumentMut, InlineTable, Item};
+use toml_edit::{DocumentMut, InlineTable, Item, TableLike};
 
 pub const STRIPE_SECTION: &str = "\
 ## Without a provider, nothing can be looked up. Create a restricted Stripe key that may only read, put it into the
@@ -110,11 +110,7 @@ fn known_section(kind: &str) -> Option<String> {
 
 /// Adds `links` to a provider's section that has none.
 pub fn add_links(document: &mut DocumentMut, provider: &str, links: &Links) {
-    let section = document
-        .get_mut("providers")
-        .and_then(Item::as_table_like_mut)
-        .and_then(|providers| providers.get_mut(provider))
-        .and_then(Item::as_table_like_mut);
+    let section = section_of(document, provider);
     let Some(section) =
         section.filter(|section| !section.contains_key("links") && !links.is_empty())
     else {
@@ -125,4 +121,18 @@ pub fn add_links(document: &mut DocumentMut, provider: &str, links: &Links) {
         .map(|(column, field)| (column.to_string(), field))
         .collect();
     section.insert("links", Item::Value(table.into()));
+}
+
+/// Says in a provider's section which of our ids is its reference, unless the section does so already.
+pub fn add_reference(document: &mut DocumentMut, provider: &str, column: LinkColumn) {
+    if let Some(section) =
+        section_of(document, provider).filter(|one| !one.contains_key("reference"))
+    {
+        section.insert("reference", toml_edit::value(column.to_string()));
+    }
+}
+
+fn section_of<'d>(document: &'d mut DocumentMut, provider: &str) -> Option<&'d mut dyn TableLike> {
+    let providers = document.get_mut("providers")?.as_table_like_mut()?;
+    providers.get_mut(provider)?.as_table_like_mut()
 }

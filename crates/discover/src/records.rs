@@ -141,6 +141,7 @@ fn apart(table: &Table, certainty: Certainty) -> Relation {
             &roles::UPDATED,
             &roles::LEASE_UNTIL,
             &roles::LOCKED_AT,
+            &roles::EXPIRY,
             &roles::RECOVERY_POINT,
             &roles::ORDER_OF_RECORD,
             &roles::PAYMENT,

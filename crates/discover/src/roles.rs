@@ -371,6 +371,19 @@ pub const LEASE_UNTIL: Role = Role {
     ..ROLE
 };
 
+/// The end of the time in which a record's response is replayed.
+pub const EXPIRY: Role = Role {
+    name: "expires_at",
+    kinds: TIMES,
+    words: &[
+        (7, &[S::Until]),
+        (0, &[S::At, S::Key, S::Response]),
+        (-9, &[S::Lock]),
+    ],
+    sure: 7,
+    ..ROLE
+};
+
 pub const LOCKED_AT: Role = Role {
     name: "locked_at",
     kinds: TIMES,

@@ -1,4 +1,4 @@
-//! A sampled row as JSON. Rows hold customers' data, so they never leave `discover`.
+//! A sampled row as JSON. Rows hold customers' data, so they are never printed or written.
 
 use serde_json::{Map, Value};
 

@@ -18,6 +18,11 @@ const IS_UNIQUE: &str = "SELECT pg_catalog.to_jsonb(count(*) > 0 AND count(*) = 
 pub(super) struct Values(Vec<Option<String>>);
 
 impl Values {
+    #[cfg(test)]
+    pub(super) fn of(texts: &[&str]) -> Self {
+        Self(texts.iter().map(|text| Some((*text).to_owned())).collect())
+    }
+
     pub(super) fn get(&self, position: usize) -> Option<&str> {
         self.0
             .get(position)?

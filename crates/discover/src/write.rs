@@ -5,9 +5,9 @@ use std::io::{self, Write as _};
 use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _, chown};
 use std::path::Path;
 
-use crate::{Certainty, Finish, Proposal, Relation};
+use crate::{Certainty, Proposal, Relation};
 use mapping::{SAME_ROW, Source};
-use payments::links::Links;
+use payments::links::{LinkColumn, Links};
 use toml_edit::{Array, DocumentMut, InlineTable, Item, Table, Value, value};
 
 use super::{commented, provider_section};
@@ -25,6 +25,8 @@ const RECOVERY_ROLES: &[&str] = &[
     "points",
     "unknown",
     "lease",
+    "lease_until",
+    "expires_at",
     "provider_key",
 ];
 
@@ -35,18 +37,29 @@ const LINKED_ROLES: &[(&str, &[&str])] = &[
 ];
 
 /// Roles that only the provider can show, so that a run without it could not write them.
-const LEARNED_ROLES: &[&str] = &["reference", "provider_account"];
+const LEARNED_ROLES: &[&str] = &["reference", "provider_account", "provider_key"];
 
 /// The parts to add to a configuration.
 #[derive(Debug, Clone, Copy)]
 pub struct Addition<'a> {
     pub schema: &'a str,
     pub mapping: &'a Proposal,
-    pub finish: &'a Finish,
+    pub finish: FinishText<'a>,
     /// A provider's name, and the links that were learned from it.
     pub links: Option<(&'a str, &'a Links)>,
+    /// The id that the service sends as that provider's reference, if it is not the payment's.
+    pub reference: Option<LinkColumn>,
     /// The commented-out section of a provider. It is written only with a new schema.
     pub provider_comment: Option<&'a str>,
+}
+
+/// The proposed `[finish]`. It is added only to a schema that has none.
+#[derive(Debug, Clone, Copy, Default)]
+pub struct FinishText<'a> {
+    /// Its commented-out form.
+    pub commented: &'a str,
+    /// The sections that are turned on. They replace the commented-out form.
+    pub active: Option<&'a str>,
 }
 
 /// A configuration with a proposal added to it.
@@ -57,8 +70,7 @@ pub struct Merged {
     pub suggestions: String,
 }
 
-/// Adds the tables that a configuration's text does not have yet. A new schema also gets a
-/// commented-out `[finish]`.
+/// Adds the tables that a configuration's text does not have yet.
 ///
 /// # Errors
 /// Fails if the text is not TOML, or if the schema is not written as sections.
@@ -73,8 +85,8 @@ pub fn add(text: &str, addition: &Addition<'_>) -> Result<Merged, String> {
         .parse()
         .map_err(|error: toml_edit::TomlError| error.to_string())?;
     let described = section(section(document.as_table_mut(), "schemas")?, schema)?;
-    let has_finish =
-        described.contains_key("finish") || text.contains(&commented::finish_heading(schema));
+    let has_finish = described.contains_key("finish");
+    let has_commented_finish = text.contains(&commented::finish_heading(schema));
     let tables = section(described, "tables")?;
     let is_new = !tables.contains_key("payments") && !tables.contains_key("idempotency_keys");
     let mut unsure = Vec::new();
@@ -116,19 +128,24 @@ pub fn add(text: &str, addition: &Addition<'_>) -> Result<Merged, String> {
     }
     if let Some((provider, links)) = addition.links.filter(|_| links_fit) {
         provider_section::add_links(&mut document, provider, links);
+        if let Some(reference) = addition.reference {
+            provider_section::add_reference(&mut document, provider, reference);
+        }
     }
     let mut text = document.to_string();
     if let Some(comment) = addition.provider_comment.filter(|_| is_new) {
         append(&mut text, comment);
     }
-    // Nothing can be written to a SELECT.
-    let is_writable = !proposal.payments.as_ref().is_some_and(Relation::is_select);
+    let is_writable = proposal.is_writable();
     if !same_tables {
         suggestions.clear();
-    } else if !has_finish && is_writable {
+    } else if let Some(active) = finish.active.filter(|_| !has_finish && is_writable) {
+        text = text.replace(finish.commented, "");
+        append(&mut text, active);
+    } else if !has_finish && !has_commented_finish && is_writable && !finish.commented.is_empty() {
         let place = if is_new { &mut text } else { &mut suggestions };
         place.push('\n');
-        place.push_str(&commented::finish_block(schema, proposal, finish));
+        place.push_str(finish.commented);
     }
     Ok(Merged { text, suggestions })
 }
@@ -150,7 +167,10 @@ fn has_linked_roles(tables: &Table, proposal: &Proposal) -> bool {
         let (proposed, _) = table(name, relation, proposal);
         tables.get(name).is_some_and(|existing| {
             let is_same = |role: &&str| {
-                proposed.get(role).is_none() || text(existing.get(role)) == text(proposed.get(role))
+                let is_addable = LEARNED_ROLES.contains(role) && existing.get(role).is_none();
+                is_addable
+                    || proposed.get(role).is_none()
+                    || text(existing.get(role)) == text(proposed.get(role))
             };
             let has_no_other_reference =
                 existing.get("reference").is_none() || is_same(&"reference");
@@ -370,7 +390,8 @@ mod tests {
         let addition = Addition {
             schema: "shop",
             mapping: &proposal(),
-            finish: &Finish::default(),
+            finish: FinishText::default(),
+            reference: None,
             links: None,
             provider_comment: None,
         };

@@ -21,6 +21,7 @@ mod missed_event;
 pub mod observer;
 pub mod poller;
 pub mod refunds;
+pub mod rehearse;
 pub mod report;
 pub mod responses;
 pub mod session;

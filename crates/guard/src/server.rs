@@ -35,6 +35,20 @@ pub struct ServerFacts {
     pub read_only: Option<String>,
     /// The actions that this database user cannot take on these tables, each with the reason.
     pub closed: BTreeMap<Request, String>,
+    /// The tables that look like stores of idempotency keys, and are neither mapped nor ignored.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unmapped_key_stores: Vec<String>,
+}
+
+/// What is wrong with a table of [`ServerFacts::unmapped_key_stores`], after its name.
+pub const UNMAPPED_KEY_STORE: &str = "looks like a store of idempotency keys and is not mapped. If your service reads it, a \
+     resume leaves its record unfinished, and the client's retry may charge again";
+
+pub const KEY_STORE_FIX: &str =
+    "map it as idempotency_keys, or list it in ignored_tables of [schemas.NAME]";
+
+pub fn key_store_warning(table: &str) -> String {
+    format!("Table {table} {UNMAPPED_KEY_STORE}. To fix it, {KEY_STORE_FIX}.")
 }
 
 /// Returns the statement that removes an excess privilege, if it is the right of every role to call a function.

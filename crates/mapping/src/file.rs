@@ -25,6 +25,10 @@ fn one(file: &str, name: String, mut section: Section<'_>) -> Mapping {
         .texts("not_confirmed")
         .map(toml::Spanned::into_inner)
         .unwrap_or_default();
+    let ignored_tables = section
+        .texts("ignored_tables")
+        .map(toml::Spanned::into_inner)
+        .unwrap_or_default();
     let plans = section.parsed("plans", |word| match word {
         "kept" => Ok(Planning::Kept),
         "as_needed" => Ok(Planning::AsNeeded),
@@ -53,6 +57,7 @@ fn one(file: &str, name: String, mut section: Section<'_>) -> Mapping {
         finish: None,
         plans,
         not_confirmed,
+        ignored_tables,
     };
     for (line, what) in table::mistakes(&mapping) {
         section.wrong_on_line(line, what);

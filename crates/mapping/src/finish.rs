@@ -8,6 +8,7 @@ mod effects;
 mod expression;
 mod fit;
 mod function;
+mod rehearsal;
 mod render;
 mod same_row;
 mod statement;
@@ -29,6 +30,7 @@ pub use expression::{Expression, FUNCTIONS};
 pub(super) use fit::{constant_checks, describe_expressions};
 pub use function::own_row;
 pub(super) use function::{lock_body, write_body, writes_body};
+pub use rehearsal::{ColumnQuery, StatementQueries};
 pub use render::{ColumnValue, VALUES, placeholder_values};
 pub(super) use same_row::SameRow;
 pub use statement::{Statement, Target, statements};
@@ -46,6 +48,8 @@ pub struct Finish {
     pub steps: BTreeMap<Step, Writes>,
     /// The application's own step, which takes the place of `adopt`.
     pub application: Option<Application>,
+    /// The keys and values of its section, without their layout.
+    pub definition: String,
 }
 
 /// What happens when a worker that lost its lease writes after a resume. The console cannot see this, so the mapping says it.

@@ -56,6 +56,8 @@ pub struct Mapping {
     pub plans: Planning,
     /// Roles that `init` proposed and nobody confirmed, such as `payments.provider_ref`.
     pub not_confirmed: Vec<String>,
+    /// Tables that look like stores of idempotency keys, and have nothing to do with payments.
+    pub ignored_tables: Vec<String>,
 }
 
 /// Whether the server may plan the polls once and keep the plans.
@@ -163,6 +165,22 @@ pub enum Kind {
     Link,
     /// What the service calls its recovery points.
     Points,
+}
+
+impl Kind {
+    /// Whether a name that stands for such a role is a column, and not a status or a setting.
+    pub fn names_column(self) -> bool {
+        !matches!(
+            self,
+            Self::State
+                | Self::Words
+                | Self::Setting(_)
+                | Self::Zone
+                | Self::Duration
+                | Self::Filter
+                | Self::Points
+        )
+    }
 }
 
 impl Relation {

@@ -29,6 +29,10 @@ pub const UPGRADE: &str =
 pub const NOT_INSTALLED: &str =
     "Schema unstuck is not installed in this database. See: unstuck install --print";
 
+/// The message for those queries where it is installed, and the database user has none of its roles.
+const NOT_A_READER: &str = "This database user may not read schema unstuck. Ask an administrator to GRANT it the role \
+     unstuck_reader (to read) or unstuck_operator, which may also make changes";
+
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RuleFile {
     pub rule: Rule,
@@ -66,6 +70,8 @@ pub struct Proof {
 pub enum Installed {
     /// The schema is missing: the console only reads.
     No,
+    /// The schema is there, and this database user may read only the team's tables.
+    Hidden,
     /// Version 1: the action log.
     LogOnly,
     /// Version 2: also look-ups, notes and approvals.
@@ -78,10 +84,10 @@ pub enum Installed {
 impl Installed {
     /// What to do about a query that needs more.
     pub(super) fn lack(self) -> &'static str {
-        if self == Self::No {
-            NOT_INSTALLED
-        } else {
-            UPGRADE
+        match self {
+            Self::No => NOT_INSTALLED,
+            Self::Hidden => NOT_A_READER,
+            Self::LogOnly | Self::Log | Self::Reports | Self::Current => UPGRADE,
         }
     }
 }

@@ -26,7 +26,7 @@ pub use login::{Session, open};
 use encryption::Encryption;
 use parameters::Parameters;
 use password::Passwords;
-use place::Place;
+use place::{Place, Way};
 
 /// Reads one variable of the environment.
 pub type Variable<'v> = &'v dyn Fn(&str) -> Option<String>;
@@ -102,6 +102,36 @@ impl Address {
             places.join(","),
             database.map_or("", String::as_str)
         )
+    }
+
+    /// Returns a connection string for the same servers and database with another user, and without any secret.
+    pub fn for_user(&self, user: &str) -> String {
+        let list =
+            |part: fn(&Place) -> String| self.places.iter().map(part).collect::<Vec<_>>().join(",");
+        let database = self.database.as_ref().or(self.user.as_ref());
+        let pairs = [
+            (
+                "host",
+                list(|place| match &place.way {
+                    Way::Socket(folder) => folder.clone(),
+                    Way::Tcp(_) => place.host.clone(),
+                }),
+            ),
+            ("port", list(|place| place.port.to_string())),
+            ("dbname", database.cloned().unwrap_or_default()),
+            ("user", user.to_owned()),
+        ];
+        let pair = |(key, value): (&str, String)| {
+            if value.is_empty() || value.contains([' ', '\'', '\\']) {
+                format!(
+                    "{key}='{}'",
+                    value.replace('\\', "\\\\").replace('\'', "\\'")
+                )
+            } else {
+                format!("{key}={value}")
+            }
+        };
+        pairs.map(pair).join(" ")
     }
 
     /// Reads an address; what it leaves open comes from the service file and the PG… variables. `None`: all of it.

@@ -199,7 +199,9 @@ impl PgStore {
         for (n, charge) in charges.iter_mut().enumerate() {
             let own = by_charge.next_if(|rows| rows.first().is_some_and(|row| row.nth == n));
             let own = own.unwrap_or_default();
-            let stored = own.iter().filter(|row| row.how == "stored");
+            let stored = own
+                .iter()
+                .filter(|row| row.how == "stored" && !self.hides_charge_of(row.payment.as_ref()));
             charge.details.stored_by = stored
                 .filter_map(|row| {
                     Some(StoredBy {

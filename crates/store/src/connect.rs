@@ -177,6 +177,7 @@ pub(super) async fn glance(
         sql: Arc::default(),
         read_only: Some(not_yet.to_owned()),
         closed: BTreeMap::new(),
+        unmapped_key_stores: Vec::new(),
     };
     Ok(Bound {
         profile,
@@ -207,6 +208,7 @@ pub(super) async fn inspect(
     if let Some(name) = reading.own(operator_role::QUERY, &[]).await?.pop() {
         bound.facts.operator_role = name;
     }
+    bound.facts.unmapped_key_stores = Box::pin(bound.unmapped_key_stores(reading)).await;
     let mut asking = Asking {
         bound: &bound,
         reading,
@@ -237,11 +239,14 @@ pub(super) async fn inspect(
             Some((*asked, why?))
         })
         .collect();
-    let read_only = bound
-        .may_change(options, environment, reading)
-        .await
-        .err()
-        .or(why_not("do_intent"));
+    let is_hidden = bound.version == SchemaVersion::Current
+        && matches!(environment, Err(StoreError::CannotAnswer { .. }));
+    let read_only = if is_hidden {
+        Some(no_right.clone())
+    } else {
+        let may_change = bound.may_change(options, environment, reading).await;
+        may_change.err().or(why_not("do_intent"))
+    };
     bound.facts.closed = closed;
     bound.facts.read_only = read_only;
     Ok(bound)
@@ -260,6 +265,7 @@ impl Bound {
             reading::Request::own(DENIED, &[]),
             reading::Request::own(operator_role::QUERY, &[]),
         ];
+        requests.extend(self.key_stores_request());
         requests.extend(self.request(NamedQuery::Environment, &[]));
         requests.extend(self.request(NamedQuery::Rights, &[]));
         if self.version == SchemaVersion::Current {

@@ -35,6 +35,23 @@ impl PgStore {
             .await
     }
 
+    /// Returns the ending that `install` gives the names of this database's roles.
+    pub async fn role_suffix(&self) -> Result<String, StoreError> {
+        crate::install::roles(&self.options).await
+    }
+
+    /// Returns the name of the role that owns the database.
+    pub async fn database_owner(&self) -> Result<String, StoreError> {
+        const OWNER: &str = "SELECT pg_catalog.pg_get_userbyid(d.datdba)::text FROM pg_catalog.pg_database d \
+            WHERE d.datname = pg_catalog.current_database()";
+        self.read_interactive(
+            self.options.read_within,
+            "reading the catalogue",
+            async |reading| only(reading.own(OWNER, &[]).await?),
+        )
+        .await
+    }
+
     /// Connects, and returns what became of each file of `--queries`.
     pub async fn replacements(&self) -> Result<Vec<Replacement>, StoreError> {
         Ok(self.bound().await?.profile.replacements.clone())

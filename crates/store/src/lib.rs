@@ -26,6 +26,7 @@ mod indexes;
 pub mod install;
 pub mod installed;
 mod introspection;
+mod key_stores;
 mod known;
 mod live;
 mod operator_role;
@@ -34,8 +35,10 @@ mod poll;
 pub mod postgres;
 pub mod reading;
 mod record_facts;
+mod rewinding;
 pub mod rows;
 mod search;
+mod service_history;
 pub mod settlement;
 pub mod version;
 

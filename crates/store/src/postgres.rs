@@ -16,6 +16,7 @@ use super::known::KnownOperations;
 use super::options::{Lifetime, StoreOptions};
 use super::poll::{self, PollState, SharedState};
 use super::reading::{Ahead, Fit, Given, Plans, Reading, Request, Then};
+use super::rewinding::Rewound;
 use super::rows::Field;
 use super::{clock, locked};
 use guard::server::ServerFacts;
@@ -30,6 +31,7 @@ pub struct PgStore {
     pub(super) cut_off: std::sync::Mutex<VecDeque<CutOff>>,
     pub(super) background_connection: Mutex<Option<Reading>>,
     pub(super) operations: std::sync::Mutex<KnownOperations>,
+    pub(super) rewound: std::sync::Mutex<Box<Rewound>>,
     /// Signals each change or acknowledgement that was sent from here.
     pub(super) writes: watch::Sender<()>,
     /// Held during an inspection, so that tasks which need one at the same time share it.
@@ -66,6 +68,7 @@ impl PgStore {
             cut_off: std::sync::Mutex::default(),
             background_connection: Mutex::default(),
             operations: std::sync::Mutex::default(),
+            rewound: std::sync::Mutex::default(),
             writes: watch::Sender::default(),
             inspecting: Mutex::default(),
             polls: watch::Sender::default(),
@@ -80,7 +83,7 @@ impl PgStore {
     /// # Errors
     /// The connection or the login fails, or the tables have no mapping.
     pub async fn connect(&self) -> Result<ServerFacts, StoreError> {
-        Ok(self.inspect().await?.facts.clone())
+        Ok(Box::pin(self.inspect()).await?.facts.clone())
     }
 
     /// Returns the facts of the last inspection, and inspects the database if there was none.

@@ -194,6 +194,9 @@ impl PgStore {
             if has_learned {
                 facts = self.read_together(&bound, ids).await?;
             }
+            for one in facts.iter_mut().flatten() {
+                self.hide_outcome(one);
+            }
             all.append(&mut facts);
         }
         Ok(all)

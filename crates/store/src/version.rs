@@ -52,6 +52,11 @@ pub(crate) async fn read(reading: &mut Reading) -> Result<(SchemaVersion, Instal
             ..
         } => (SchemaVersion::Missing, Installed::No),
         Traces {
+            has_number: true,
+            may_read_number: false,
+            ..
+        } => (SchemaVersion::Current, Installed::Hidden),
+        Traces {
             has_number: true, ..
         } if number > CURRENT => (SchemaVersion::Newer(number), Installed::Current),
         // Version 4 changed only functions, so every query can read version 3.

@@ -22,6 +22,7 @@ const PROD: &str = "[environments.prod]\nkind = \"production\"\n";
 
 fn facts() -> ServerFacts {
     ServerFacts {
+        unmapped_key_stores: Vec::new(),
         operator_role: "unstuck_operator".to_owned(),
         profile: "reference".into(),
         server: "PostgreSQL 15.18".into(),

@@ -1,7 +1,11 @@
 //! Asks the user about uncertain guesses, one question per line, with the default answer in
 //! brackets.
 
+mod finish;
 mod recovery;
+
+pub use finish::{late_worker, turn_on_finish};
+pub use recovery::provider_key;
 
 use std::io::BufRead;
 

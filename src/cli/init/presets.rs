@@ -1,22 +1,19 @@
 //! Presets: the mappings of known applications, which `init` writes instead of guessing.
 
-use std::path::PathBuf;
-
 use super::ask::{self, Answers};
-use super::{installed_environment, right_now};
-use crate::cli::args::{Common, InitArgs};
+use super::setup::Setup;
+use super::{environment_section, next_steps, right_now};
 use crate::cli::connect;
 use crate::cli::out::{Failure, Out};
+use crate::cli::rehearse::{self, last_result};
 use config::settings::Settings;
-use config::{Config, ConfigInputs};
 use discover::STRIPE;
 use discover::presets::{self, Preset, Resemblance};
-use discover::{environment, provider_section, write};
+use discover::{provider_section, write};
 use engine::calibration::calibrate;
 use payments::calibration::{Calibration, CalibrationReport};
 use payments::evidence::Mode;
 use payments::links::Links;
-use pgconnect::Variable;
 use provider::Adapter;
 use store::postgres::PgStore;
 use toml_edit::DocumentMut;
@@ -29,32 +26,7 @@ pub enum Outcome {
     NoPreset,
 }
 
-/// The arguments and the configuration file of one run of `init`.
-pub struct Setup<'a> {
-    args: &'a InitArgs,
-    common: &'a Common,
-    variable: Variable<'a>,
-    place: PathBuf,
-    before: Option<String>,
-}
-
-impl<'a> Setup<'a> {
-    pub fn new(
-        args: &'a InitArgs,
-        common: &'a Common,
-        variable: Variable<'a>,
-    ) -> Result<Self, Failure> {
-        let file = config::find(common.config.as_deref(), &ConfigInputs::usual(variable));
-        let existing = file.as_deref().filter(|file| file.exists());
-        Ok(Self {
-            args,
-            common,
-            variable,
-            before: existing.map(config::text_of).transpose()?,
-            place: file.unwrap_or_else(|| PathBuf::from("unstuck.toml")),
-        })
-    }
-
+impl Setup<'_> {
     /// Writes the preset that fits the database. A mapping that came from no preset is left alone.
     pub async fn use_preset(
         &self,
@@ -62,10 +34,7 @@ impl<'a> Setup<'a> {
         settings: &Settings,
         out: &mut Out<'_>,
     ) -> Result<Outcome, Failure> {
-        let mut text = self
-            .before
-            .clone()
-            .unwrap_or_else(|| write::NEW_FILE.to_owned());
+        let mut text = self.base();
         let presets = presets::all();
         let preset = if settings.mapping.is_some() {
             presets.into_iter().find(|one| text.contains(&one.marker()))
@@ -79,13 +48,16 @@ impl<'a> Setup<'a> {
         let mapping = settings.mapping.as_ref();
         let schema = mapping.map_or_else(|| preset.schema_name(), |mapping| mapping.name.clone());
         let mut input = std::io::BufReader::new(std::io::stdin());
-        let is_asking = !self.args.yes && !self.args.print;
-        let mut answers = is_asking.then_some(Answers { input: &mut input });
+        let mut answers = self
+            .asks_questions()
+            .then_some(Answers { input: &mut input });
         self.add_provider(&mut text, answers.as_mut(), out)?;
         let mode = self.add_links(&preset, &mut text, out).await?;
-        let next_step =
-            Box::pin(self.add_environment(&mut text, &schema, mode, answers.as_mut(), out)).await?;
-        self.save(&text, next_step, out).await?;
+        let environment = environment_section(self, &text, &schema, mode, answers.as_mut(), out);
+        if let Some(section) = Box::pin(environment).await? {
+            write::append(&mut text, &section);
+        }
+        Box::pin(self.save(&text, out)).await?;
         Ok(Outcome::Written)
     }
 
@@ -234,36 +206,7 @@ impl<'a> Setup<'a> {
         Ok(Box::pin(calibrate(&store, &provider)).await)
     }
 
-    /// Returns what the user has to do before the new environment can be acted on.
-    async fn add_environment(
-        &self,
-        text: &mut String,
-        schema: &str,
-        mode: Option<Mode>,
-        answers: Option<&mut Answers<'_>>,
-        out: &mut Out<'_>,
-    ) -> Result<Option<String>, Failure> {
-        let config = self.read(text)?;
-        if !config.environments.is_empty() {
-            return Ok(None);
-        }
-        let installed = installed_environment(&self.settings(text)?).await;
-        let is_installed = installed.is_some();
-        let chosen = installed.unwrap_or_else(|| match answers {
-            Some(answers) => ask::environment(environment::propose(mode), answers, out),
-            None => environment::propose(mode),
-        });
-        let mode = mode.filter(|_| config.policy.mode.is_none());
-        write::append(text, &environment::section(&chosen, schema, mode));
-        Ok((!is_installed).then(|| environment::next_step(&chosen)))
-    }
-
-    async fn save(
-        &self,
-        text: &str,
-        next_step: Option<String>,
-        out: &mut Out<'_>,
-    ) -> Result<(), Failure> {
+    async fn save(&self, text: &str, out: &mut Out<'_>) -> Result<(), Failure> {
         let settings = self.settings(text)?;
         if self.args.print {
             out.block(text);
@@ -290,30 +233,17 @@ impl<'a> Setup<'a> {
             "To see which open payments were charged and how to finish each in your application, \
          run unstuck resume --all.",
         );
-        if let Some(line) = next_step {
-            out.line(&line);
-        }
         out.line(&format!(
             "The configuration was written to {place}. To open the console, run unstuck."
         ));
+        if !settings.providers.is_empty()
+            && let Ok(report) = Box::pin(rehearse::rehearse(&settings, self.variable, out)).await
+        {
+            let summary = last_result::keep(&report, &settings, self.variable, out);
+            rehearse::print(&report, &summary, out);
+        }
+        Box::pin(next_steps::print(&settings, None, out)).await;
         Ok(())
-    }
-
-    fn read(&self, text: &str) -> Result<Config, Failure> {
-        Ok(config::read(&self.place, text, &config::text_of)?)
-    }
-
-    fn settings(&self, text: &str) -> Result<Settings, Failure> {
-        Ok(Settings::resolve(
-            &self.common.overrides(),
-            self.read(text)?,
-            self.variable,
-        )?)
-    }
-
-    fn unchanged(&self, why: &dyn std::fmt::Display) -> Failure {
-        let place = self.place.display();
-        Failure::finding(format!("{place}: nothing was changed: {why}"))
     }
 }
 

@@ -46,7 +46,8 @@ pub fn lines(found: &Discovery) -> Vec<String> {
             lines.push(row("idempotency key", &key, "", sure(records.certainty)));
         }
         Some(records) => {
-            let key = format!("key = {}", records.column("key").unwrap_or("-"));
+            let source = records.get("key").map(|entry| text(&entry.source));
+            let key = format!("key = {}", source.as_deref().unwrap_or("-"));
             lines.push(row(
                 "idempotency keys",
                 &records.from,

@@ -8,6 +8,7 @@ use super::report::{self, Saved, Watched};
 use super::{progress, watch};
 use crate::cli::list::check_complete;
 use crate::cli::out::{CommandResult, ExitCode, Failure, Out};
+use crate::cli::rehearse::last_result::LastResult;
 use config::settings::Settings;
 use console::world::Acting;
 use engine::clock;
@@ -16,6 +17,7 @@ use engine::group::Planning;
 use engine::session::{Session, Stopped};
 use guard::record_facts::RecordFacts;
 use guard::saved_plan::{Proposal, SavedPlan};
+use guard::server::key_store_warning;
 use payments::answer::Answer;
 use payments::application::Agreement;
 use payments::ids::{OrderId, PaymentId, RecordId};
@@ -58,6 +60,14 @@ pub async fn run(
     if !args.json {
         report::print_plan(&proposals, &saved, settings, out);
     }
+    let last_rehearsal = LastResult::of(settings, variable);
+    let key_stores = &session.server.unmapped_key_stores;
+    if !args.json && !proposals.is_empty() {
+        let warnings = key_stores.iter().map(|table| key_store_warning(table));
+        for line in last_rehearsal.iter().map(LastResult::line).chain(warnings) {
+            out.line(&line);
+        }
+    }
     let awaited = awaited_charges(&proposals);
     let mut watched = Watched::new();
     if let Some(limit) = args.watch.filter(|_| !awaited.is_empty()) {
@@ -67,7 +77,15 @@ pub async fn run(
         watched = planner.watch(&awaited, limit).await;
     }
     if args.json {
-        out.json(&report::plan_json(&proposals, &saved, &watched));
+        let mut plan = report::plan_json(&proposals, &saved, &watched);
+        if let Some(fields) = plan.as_object_mut() {
+            fields.insert(
+                "rehearsal".to_owned(),
+                last_rehearsal.map(|last| last.json()).into(),
+            );
+            fields.insert("unmapped_key_stores".to_owned(), key_stores.clone().into());
+        }
+        out.json(&plan);
     } else {
         report::print_watched(&watched, out);
     }

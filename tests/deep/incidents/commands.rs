@@ -80,7 +80,7 @@ pub async fn check_show_and_doctor_tell_of_an_incident(world: &World) {
     let none = place.run(&["show", &record.scope, "no-such-key"]);
     assert_eq!(none.code, 1, "{none:?}");
 
-    let doctor = place.run(&["doctor"]);
+    let doctor = place.run(&["doctor", "--verbose"]);
     for line in [
         "ok  database:",
         "ok  mapping: reference",

@@ -50,7 +50,7 @@ async fn a_decline_fails_only_an_order_that_nothing_else_pays() {
 async fn a_finish_that_leaves_the_order_unpaid_installs_and_is_refused() {
     let service = Box::pin(shop("", &mapping().replace(PAYS_ORDER, ""), 1)).await;
     assert_refused(&service, "k-1", "would leave order b-1 unpaid");
-    let doctor = service.place.run(&["doctor"]);
+    let doctor = service.place.run(&["doctor", "--verbose"]);
     assert!(
         doctor.output.contains("does not mark the order as paid"),
         "{doctor:?}"

@@ -129,7 +129,7 @@ async fn an_audit_trigger_works_after_the_statements_that_its_refusal_names() {
     service.ground.run(statements).await;
 
     apply(&service, &plan, &["done"]);
-    let doctor = service.place.run(&["doctor"]);
+    let doctor = service.place.run(&["doctor", "--verbose"]);
     assert!(
         doctor.output.contains("has only SELECT and EXECUTE"),
         "{doctor:?}"

@@ -86,7 +86,7 @@ async fn nothing_is_resumed_west_of_utc_until_the_zone_is_named() {
             .contains("America/Los_Angeles"),
         "{planned}"
     );
-    let doctor = service.place.run(&["doctor"]);
+    let doctor = service.place.run(&["doctor", "--verbose"]);
     assert!(doctor.output.contains("!!  time zone"), "{doctor:?}");
 }
 

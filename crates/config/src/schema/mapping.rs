@@ -28,6 +28,12 @@ pub(super) fn keys() -> Vec<Key> {
              check` show them until you remove them from this list.",
         ),
         key(
+            "ignored_tables",
+            Texts,
+            "Tables that look like stores of idempotency keys and have nothing to do with your \
+             payments. `init`, `doctor` and plans name any other such table until it is mapped.",
+        ),
+        key(
             "plans",
             Shape::choice(&["as_needed", "kept"]),
             "With `kept`, PostgreSQL plans each poll query once. Use it only after you have \

@@ -22,6 +22,8 @@ pub struct Team {
     pub keys: Vec<OwnKey>,
     pub languages: Languages,
     pub seat: Seat,
+    /// The result of the last rehearsal of this configuration, as plans show it.
+    pub rehearsal: Option<String>,
 }
 
 /// The role of the person for whom a console is opened.

@@ -1,14 +1,17 @@
 //! Turns the values that finished rows have in one column into one value with placeholders.
 //!
 //! A value becomes a placeholder when it equals the same fact, such as the charge's id, in every example. It is copied
-//! only when all examples agree on it and it consists of ordinary payment terms. Anything else may be a customer's data
+//! only when all examples agree on it and it consists of payment terms or protocol text. Anything else may be a customer's data
 //! and becomes [`FILL_IN`].
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 
+use rehearsal::changes::{Change, Changes};
+use rehearsal::history::Part;
+use rehearsal::value::{Encoding, StoredTime, decode, decoded, is_uuid, time_tolerance};
 use serde_json::{Map, Value};
 
-use super::{Operation, Outcome};
+use super::{Operation, Outcome, sql};
 use crate::Discovery;
 use crate::catalogue::{Column, Kind};
 use crate::lexicon::Sense as S;
@@ -36,6 +39,7 @@ pub(super) struct Sample<'a> {
 enum Owner {
     Record,
     Payment,
+    Charge,
 }
 
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -91,16 +95,19 @@ const CHANGING: &[&str] = &[
 
 pub(super) struct Templater<'a> {
     pub(super) outcome: Outcome,
+    pub(super) changes: &'a Changes,
     found: &'a Discovery,
     facts: Vec<Fact>,
 }
 
 impl<'a> Templater<'a> {
-    pub(super) fn new(found: &'a Discovery, outcome: Outcome) -> Self {
+    pub(super) fn new(found: &'a Discovery, outcome: Outcome, changes: &'a Changes) -> Self {
         let mut facts = named_facts(found);
-        facts.extend(other_columns(found));
+        facts.extend(charge_facts());
+        facts.extend(other_columns(found, changes));
         Self {
             outcome,
+            changes,
             found,
             facts,
         }
@@ -112,10 +119,14 @@ impl<'a> Templater<'a> {
 
     pub(super) fn column(&self, column: &Column, samples: &[Sample<'_>]) -> Value {
         let is_expiry = senses(&column.name).contains(&Some(S::Until));
+        let path = [column.name.as_str()];
         match column.kind() {
-            Kind::Instant | Kind::LocalTime if !is_expiry => "{now}".into(),
-            Kind::Instant | Kind::LocalTime | Kind::Bytes => FILL_IN.into(),
+            Kind::Instant | Kind::LocalTime if !is_expiry => {
+                time(samples).unwrap_or("{now}".into())
+            }
+            Kind::Instant | Kind::LocalTime => time(samples).unwrap_or(FILL_IN.into()),
             Kind::Text
+            | Kind::Bytes
             | Kind::Enum
             | Kind::Whole
             | Kind::Decimal
@@ -123,13 +134,47 @@ impl<'a> Templater<'a> {
             | Kind::Date
             | Kind::Bool
             | Kind::Json
-            | Kind::Other => match self.value(&[&column.name], samples) {
-                unknown if unknown == FILL_IN => {
+            | Kind::Other => match (self.value(&path, samples), encoding(samples)) {
+                // `[finish]` converts a document for a text or bytea column by itself.
+                (_, Some(Encoding::Json | Encoding::Bytes)) if column.kind() != Kind::Json => {
+                    self.value(&path, &inner(samples, decoded))
+                }
+                (unknown, _) if unknown == FILL_IN => {
                     self.same_name_on_record(column, samples).unwrap_or(unknown)
                 }
-                value => value,
+                (value, _) => value,
             },
         }
+    }
+
+    /// The keys of a document that the service changes, with their values.
+    pub(super) fn changed_keys(
+        &self,
+        path: &[&str],
+        keys: &BTreeMap<String, Change>,
+        samples: &[Sample<'_>],
+    ) -> Value {
+        if !keys.keys().all(|key| row::is_field_name(key)) {
+            return FILL_IN.into();
+        }
+        let field = |(key, change): (&String, &Change)| {
+            let samples = inner(samples, |value| {
+                decoded(value).get(key).cloned().unwrap_or_default()
+            });
+            let path = [path, &[key.as_str()]].concat();
+            let value = match change {
+                Change::Keys(keys) if encoding(&samples).is_none() => {
+                    self.changed_keys(&path, keys, &samples)
+                }
+                Change::Keys(_)
+                | Change::Set { .. }
+                | Change::Moved { .. }
+                | Change::Kept
+                | Change::Unclear => self.value(&path, &samples),
+            };
+            (key.clone(), value)
+        };
+        Value::Object(keys.iter().map(field).collect())
     }
 
     /// For a payment that could not be paired with its record, a column of the same name there is the best guess.
@@ -151,16 +196,38 @@ impl<'a> Templater<'a> {
         if let Some(fields) = first.value.as_object() {
             return self.object(path, fields, samples);
         }
+        if let Some(items) = first.value.as_array().filter(|_| path.len() <= DEEPEST) {
+            return self.list(path, items.len(), samples);
+        }
+        if let Some(encoding) = encoding(samples) {
+            return sql::encoded(encoding, &self.value(path, &inner(samples, decoded)));
+        }
         if samples.iter().all(|sample| sample.value.is_null()) {
             return "{null}".into();
         }
-        let name = path.last().copied().unwrap_or_default();
         self.placeholder(path, samples)
             .or_else(|| self.reason(path, samples))
-            .or_else(|| current_time(name, samples))
+            .or_else(|| time(samples))
             .or_else(|| self.constant(path, samples))
             .or_else(|| self.with_ids(path, samples))
+            .or_else(|| new_uuid(path, samples))
             .unwrap_or(FILL_IN.into())
+    }
+
+    /// A list that is equally long in every example.
+    fn list(&self, path: &[&str], length: usize, samples: &[Sample<'_>]) -> Value {
+        let has_length =
+            |sample: &Sample<'_>| sample.value.as_array().map(Vec::len) == Some(length);
+        if !samples.iter().all(has_length) {
+            return FILL_IN.into();
+        }
+        let item = |nth| {
+            self.value(
+                path,
+                &inner(samples, |list| list.get(nth).cloned().unwrap_or_default()),
+            )
+        };
+        Value::Array((0..length).map(item).collect())
     }
 
     fn object(&self, path: &[&str], fields: &Map<String, Value>, samples: &[Sample<'_>]) -> Value {
@@ -168,13 +235,7 @@ impl<'a> Templater<'a> {
             return FILL_IN.into();
         }
         let field = |key: &String| {
-            let inner: Vec<Sample<'_>> = samples
-                .iter()
-                .map(|sample| Sample {
-                    operation: sample.operation,
-                    value: sample.value.get(key).cloned().unwrap_or_default(),
-                })
-                .collect();
+            let inner = inner(samples, |value| value.get(key).cloned().unwrap_or_default());
             let path = [path, &[key.as_str()]].concat();
             (key.clone(), self.value(&path, &inner))
         };
@@ -215,7 +276,17 @@ impl<'a> Templater<'a> {
             let text = sample.value.as_str();
             text.is_some_and(|text| !text.contains(' '))
         };
-        (self.outcome == Outcome::Failed && is_named_so && samples.iter().all(is_code))
+        let is_providers = |sample: &Sample<'_>| {
+            let reason = sample
+                .operation
+                .charge
+                .as_ref()
+                .and_then(|charge| charge.get("reason"));
+            reason.map_or(is_named_so && is_code(sample), |reason| {
+                *reason == sample.value && !has(S::Status)
+            })
+        };
+        (self.outcome == Outcome::Failed && samples.iter().all(is_providers))
             .then(|| "{reason}".into())
     }
 
@@ -231,10 +302,22 @@ impl<'a> Templater<'a> {
             .and_then(|column| first.operation.record.as_ref()?.get(column));
         let may_be_copied = match &first.value {
             Value::Bool(_) => true,
-            Value::String(text) => is_fixed_wording(text),
-            Value::Number(_) => first.value == 0 || Some(&first.value) == response_code,
-            Value::Array(items) => items.is_empty(),
-            Value::Null | Value::Object(_) => false,
+            Value::String(text) => {
+                is_fixed_wording(text)
+                    || is_protocol_text(path, text)
+                    || (samples.len() >= 3 && is_identifier(text))
+            }
+            Value::Number(number) => {
+                let names_status = path.last().is_some_and(|name| {
+                    senses(name)
+                        .iter()
+                        .flatten()
+                        .any(|sense| [S::Status, S::Code, S::ResponseCode].contains(sense))
+                });
+                let is_status_code = names_status && number.as_u64().is_some_and(|code| code < 600);
+                first.value == 0 || is_status_code || Some(&first.value) == response_code
+            }
+            Value::Null | Value::Array(_) | Value::Object(_) => false,
         };
         may_be_copied.then(|| first.value.clone())
     }
@@ -269,6 +352,7 @@ impl Fact {
         let row = match self.owner {
             Owner::Record => operation.record.as_ref(),
             Owner::Payment => operation.payment.as_ref(),
+            Owner::Charge => operation.charge.as_ref(),
         };
         row?.get(&self.column)
     }
@@ -300,12 +384,46 @@ impl Fact {
     }
 }
 
+/// The values of each sample one level further in.
+fn inner<'a>(samples: &[Sample<'a>], part: impl Fn(&Value) -> Value) -> Vec<Sample<'a>> {
+    let of_sample = |sample: &Sample<'a>| Sample {
+        operation: sample.operation,
+        value: part(&sample.value),
+    };
+    samples.iter().map(of_sample).collect()
+}
+
+/// The encoding in which every sample holds a document.
+fn encoding(samples: &[Sample<'_>]) -> Option<Encoding> {
+    let mut all = samples.iter().map(|sample| Some(decode(&sample.value)?.0));
+    let first = all.next()??;
+    all.all(|other| other == Some(first)).then_some(first)
+}
+
+/// The facts of the provider's charge, for a service whose rows lack them.
+fn charge_facts() -> impl Iterator<Item = Fact> {
+    let names: [(&str, &[S]); 5] = [
+        ("ref", CHARGE),
+        ("amount_minor", AMOUNT),
+        ("currency", &[S::Currency]),
+        ("currency_lower", &[S::Currency]),
+        ("order", &[S::Order, S::Basket]),
+    ];
+    names.into_iter().map(|(name, senses)| Fact {
+        placeholder: format!("{{{name}}}"),
+        owner: Owner::Charge,
+        column: name.to_owned(),
+        conversion: Conversion::None,
+        senses,
+    })
+}
+
 fn named_facts(found: &Discovery) -> Vec<Fact> {
     let mut facts = Vec::new();
     for (placeholder, owner, role, senses) in FACTS {
         let roles = match owner {
             Owner::Record => found.proposal.records.as_ref(),
-            Owner::Payment => found.proposal.payments.as_ref(),
+            Owner::Payment | Owner::Charge => found.proposal.payments.as_ref(),
         };
         let Some((roles, [column])) = roles.map(|roles| (roles, roles.words(role))) else {
             continue;
@@ -334,7 +452,7 @@ fn named_facts(found: &Discovery) -> Vec<Fact> {
 }
 
 /// `{record.COLUMN}` and `{payment.COLUMN}` for the columns that an unfinished operation already has.
-fn other_columns(found: &Discovery) -> Vec<Fact> {
+fn other_columns(found: &Discovery, changes: &Changes) -> Vec<Fact> {
     let existing_payments = found
         .payments()
         .filter(|_| !found.proposal.inserts_payment());
@@ -347,10 +465,15 @@ fn other_columns(found: &Discovery) -> Vec<Fact> {
         let Some((table, roles)) = mapped else {
             continue;
         };
-        // A nullable column may be one that the service fills in only when it finishes.
-        let is_known_early = |column: &&Column| match roles.role_of(&column.name) {
-            Some(role) => !CHANGING.contains(&role),
-            None => column.required,
+        let part = if owner == Owner::Record {
+            Part::Record
+        } else {
+            Part::Payment
+        };
+        let is_known_early = |column: &&Column| {
+            let role = roles.role_of(&column.name);
+            *changes.of(part, &column.name) == Change::Kept
+                && role.is_none_or(|role| !CHANGING.contains(&role))
         };
         facts.extend(
             table
@@ -381,16 +504,53 @@ fn is_distinctive(samples: &[Sample<'_>]) -> bool {
     values.len() >= 3 || !values.is_empty() && values.iter().all(looks_like_id)
 }
 
-fn current_time(name: &str, samples: &[Sample<'_>]) -> Option<Value> {
-    let is_time = |sample: &Sample<'_>| {
-        let text = sample.value.as_str();
-        text.is_some_and(|text| chrono::DateTime::parse_from_rfc3339(text).is_ok())
+/// A time that lies equally long after the finish in most examples.
+fn time(samples: &[Sample<'_>]) -> Option<Value> {
+    let read = |sample: &Sample<'_>| {
+        let (finished_at, utc_offset) = sample.operation.finished_at?;
+        let time = StoredTime::read(&sample.value, finished_at)?;
+        Some((
+            (time.instant(utc_offset) - finished_at).num_seconds(),
+            time.form,
+        ))
     };
-    let name_senses = senses(name);
-    let is_about_now = marked(name).is_some()
-        || name_senses == [Some(S::At)]
-        || name_senses.contains(&Some(S::Updated));
-    (is_about_now && samples.iter().all(is_time)).then(|| "{now}".into())
+    let mut offsets: Vec<_> = samples.iter().map(read).collect::<Option<_>>()?;
+    offsets.sort_by_key(|(offset, _)| *offset);
+    let (middle, form) = *offsets.get(offsets.len() / 2)?;
+    let near = offsets
+        .iter()
+        .filter(|(offset, _)| (offset - middle).abs() <= time_tolerance(middle));
+    (near.count() * 10 >= offsets.len() * 9).then(|| sql::time(form, middle))
+}
+
+/// The id of an event or a request differs in every example, and is no fact of the payment.
+fn new_uuid(path: &[&str], samples: &[Sample<'_>]) -> Option<Value> {
+    let name = senses(path.last()?);
+    let is_own_id = name
+        .iter()
+        .flatten()
+        .any(|sense| [S::Event, S::RequestId].contains(sense));
+    (is_own_id && samples.iter().all(|sample| is_uuid(&sample.value))).then(|| "{uuid}".into())
+}
+
+/// Whether a text is a media type, or the name or value of a header that is no credential.
+fn is_protocol_text(path: &[&str], text: &str) -> bool {
+    let names: Vec<String> = path.iter().flat_map(|name| words(name)).collect();
+    let has = |any: &[&str]| names.iter().any(|name| any.contains(&name.as_str()));
+    let is_media_type = text.starts_with("application/") || text.starts_with("text/");
+    let is_header =
+        has(&["header", "headers"]) && !has(&["cookie", "authorization", "token", "key", "secret"]);
+    (is_media_type || is_header)
+        && text.len() <= 120
+        && text
+            .chars()
+            .all(|c| c.is_ascii_alphanumeric() || " -/;=,.+*".contains(c))
+}
+
+/// Whether a text is one word from source code, such as `payment_intent` or `CAPTURED`.
+fn is_identifier(text: &str) -> bool {
+    let is_all = |test: fn(&char) -> bool| text.chars().all(|c| c == '_' || test(&c));
+    text.len() <= 40 && (is_all(char::is_ascii_lowercase) || is_all(char::is_ascii_uppercase))
 }
 
 /// Whether a column or any key on the way to a value is about a person.

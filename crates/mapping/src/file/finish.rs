@@ -30,6 +30,7 @@ const TWO_FINISHERS: &str = "a payment is marked as paid either by your applicat
  the direct writes under `adopt`, not by both. Remove one of them";
 
 pub(super) fn read(mapping: &Mapping, mut section: Section<'_>) -> Finish {
+    let definition = section.identity();
     let guarded = section.parsed("late_worker", |word| {
         if word == "guarded" {
             Ok(())
@@ -72,6 +73,7 @@ pub(super) fn read(mapping: &Mapping, mut section: Section<'_>) -> Finish {
             .unwrap_or_default(),
         steps,
         application,
+        definition,
     }
 }
 

@@ -32,23 +32,10 @@ pub(crate) enum SameRow {
 impl Statement {
     /// A row counts as the same if it has the operation's most specific id and is of the same kind.
     pub(crate) fn same_row(&self, schema: &Schema, step: Step) -> SameRow {
-        let is_attempt = schema
-            .table(Relation::Attempts)
-            .is_some_and(|attempts| attempts.from == self.table);
-        if !step.ends_operation() || is_attempt || self.target != Target::Insert(Vec::new()) {
+        if self.is_about_resume(schema, step) || self.target != Target::Insert(Vec::new()) {
             return SameRow::NeverWritten;
         }
-        let ids = [&["payment"][..], &["ref"], &["key", "scope"], &["order"]];
-        let mut matches = ids.into_iter().find_map(|names| {
-            let mut found = names.iter().map(|name| self.holds(schema, name));
-            let first = found.next()??;
-            Some(
-                std::iter::once(first)
-                    .chain(found.flatten())
-                    .collect::<Vec<_>>(),
-            )
-        });
-        let Some(matches) = &mut matches else {
+        let Some(mut matches) = self.id_matches(schema) else {
             return SameRow::Unrecognisable;
         };
         for (column, value) in &self.row.values {
@@ -61,11 +48,27 @@ impl Statement {
                 matches.push((column.clone(), condition));
             }
         }
-        let (columns, conditions): (Vec<String>, Vec<String>) = matches.drain(..).unzip();
+        let (columns, conditions): (Vec<String>, Vec<String>) = matches.into_iter().unzip();
         SameRow::Where {
             condition: conditions.join(" AND "),
             columns,
         }
+    }
+
+    /// Whether the row records the resume itself, so that the service writes none like it.
+    pub(super) fn is_about_resume(&self, schema: &Schema, step: Step) -> bool {
+        let attempts = schema.table(Relation::Attempts);
+        !step.ends_operation() || attempts.is_some_and(|attempts| attempts.from == self.table)
+    }
+
+    /// The columns that hold the operation's most specific id, each with the condition that a row has it.
+    pub(super) fn id_matches(&self, schema: &Schema) -> Option<Vec<(String, String)>> {
+        let ids = [&["payment"][..], &["ref"], &["key", "scope"], &["order"]];
+        ids.into_iter().find_map(|names| {
+            let mut found = names.iter().map(|name| self.holds(schema, name));
+            let first = found.next()??;
+            Some(std::iter::once(first).chain(found.flatten()).collect())
+        })
     }
 
     /// The column that is set to a placeholder, or to a document with it, and the condition that a row has the same there.

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use discover::{Certainty, Proposal, Relation};
+use discover::{ASSUMED_LEASE, Certainty, Proposal, Relation};
 use mapping::Source;
 
 use super::{Answers, NONE};
@@ -14,8 +14,6 @@ const STAGES: &[&str] = &["not_sent", "maybe_sent", "charged"];
 pub fn all(proposal: &mut Proposal, answers: &mut Answers<'_>, out: &mut Out<'_>) {
     link(proposal, answers, out);
     let needs_lease = proposal.needs_lease_duration();
-    let needs_provider_key = !proposal.has_provider_key();
-    let placeholders = key_placeholders(proposal);
     let is_separate = proposal.separate_records().is_some();
     let Some(records) = proposal.records.as_mut().filter(|_| is_separate) else {
         return;
@@ -24,9 +22,6 @@ pub fn all(proposal: &mut Proposal, answers: &mut Answers<'_>, out: &mut Out<'_>
     points(records, answers, out);
     if needs_lease {
         lease(records, answers, out);
-    }
-    if needs_provider_key {
-        provider_key(records, &placeholders, answers, out);
     }
 }
 
@@ -104,7 +99,7 @@ fn lease(records: &mut Relation, answers: &mut Answers<'_>, out: &mut Out<'_>) {
         records.column("locked_at").unwrap_or_default()
     );
     while let Some(answer) = answers
-        .ask(&question, NONE, out)
+        .ask(&question, ASSUMED_LEASE, out)
         .filter(|reply| reply != NONE)
     {
         if declared::parse_duration(&answer).is_ok_and(|duration| duration.0 > 0) {
@@ -116,31 +111,12 @@ fn lease(records: &mut Relation, answers: &mut Answers<'_>, out: &mut Out<'_>) {
     }
 }
 
-/// The placeholders that a provider key template can have with this mapping.
-fn key_placeholders(proposal: &Proposal) -> Vec<&'static str> {
-    let linked_payments = proposal
-        .payments
-        .as_ref()
-        .filter(|_| !proposal.lacks_link());
-    let sources = [
-        ("{scope}", proposal.records.as_ref(), "scope"),
-        ("{key}", proposal.records.as_ref(), "key"),
-        ("{payment}", linked_payments, "id"),
-        ("{order}", linked_payments, "order_id"),
-    ];
-    sources
-        .into_iter()
-        .filter(|(_, relation, role)| relation.is_some_and(|found| found.get(role).is_some()))
-        .map(|(placeholder, ..)| placeholder)
-        .collect()
-}
-
-fn provider_key(
-    records: &mut Relation,
-    placeholders: &[&str],
-    answers: &mut Answers<'_>,
-    out: &mut Out<'_>,
-) {
+/// Asks for the provider key of a service with records, if it is not known. Returns whether it was given.
+pub fn provider_key(proposal: &mut Proposal, answers: &mut Answers<'_>, out: &mut Out<'_>) -> bool {
+    if proposal.has_provider_key() || proposal.separate_records().is_none() {
+        return false;
+    }
+    let placeholders = proposal.key_placeholders();
     let question = format!(
         "Which idempotency key does your service send to the provider? Write it as a \
          template, using any of {}.",
@@ -157,8 +133,10 @@ fn provider_key(
                 text.replace(placeholder, "")
             });
         if without_scope.contains('{') && !fixed_text.contains(['{', '}']) {
-            return records.set("provider_key", Source::Template(answer), Certainty::Sure);
+            proposal.set_key_template(answer);
+            return true;
         }
         out.line("  Write a template such as pay:{key}, or - if you do not know it.");
     }
+    false
 }

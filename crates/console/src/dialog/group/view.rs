@@ -1,6 +1,7 @@
 //! Draws the pages of a plan for many payments.
 
 use super::{Group, Job};
+use crate::dialog::setup_notes;
 use crate::dialog::steps::{Phase, Steps, Wish, row};
 use crate::texts::WILL_NOT_HAPPEN;
 use crate::ui::{Line, Role};
@@ -57,7 +58,7 @@ impl Group {
                     ..
                 },
                 _,
-            ) => plan_page(plan, gaps, now),
+            ) => [plan_page(plan, gaps, now), setup_notes::lines(world)].concat(),
             (
                 Phase::Plan,
                 Job::Decide {
@@ -66,7 +67,7 @@ impl Group {
                     ..
                 },
                 _,
-            ) => review_page(id, review),
+            ) => [review_page(id, review), setup_notes::lines(world)].concat(),
             (Phase::Reason, ..) => [self.totals(), steps.form.lines(&world.setup.context)].concat(),
             (Phase::Phrase, _, Some(phrase)) => {
                 let does = if self.is_review() {

@@ -3,6 +3,7 @@
 use super::{One, approval_view as second, result};
 use crate::decision;
 use crate::dialog::second::{PlanGoal, Second};
+use crate::dialog::setup_notes;
 use crate::dialog::steps::{Finished, Phase, Steps, Wish, row};
 use crate::retry_text;
 use crate::screen::record::next_lines;
@@ -64,11 +65,14 @@ impl One {
                 second::request_lines(answering, context)
             }
             (Phase::Plan, Second::Own(progress), Some(plan)) => {
-                let own_step = if decision::is_promised(plan.promises()) {
+                let mut own_step = if decision::is_promised(plan.promises()) {
                     decision::instruction_lines(world, &self.id, now)
                 } else {
                     Vec::new()
                 };
+                if plan.request() == Request::Resume {
+                    own_step.extend(setup_notes::lines(world));
+                }
                 let mut lines = plan_lines(plan, progress, own_step, now);
                 if decision::is_promised(plan.promises()) {
                     lines.extend(decision::advice_line(world, &self.id));

@@ -1,0 +1,234 @@
+//! Learns the idempotency key that a service sends to its provider, from charges that show it.
+
+use std::collections::BTreeSet;
+
+use payments::evidence::Observed;
+use rehearsal::history::{History, Operation, Part};
+
+use super::evidence::Certainty::Sure;
+use super::{Discovery, Proposal, Relation, row};
+use mapping::Source;
+
+/// The longest key for which a template is searched.
+const LONGEST_KEY: usize = 255;
+
+/// With a single charge, a placeholder's value has to be this long to be no accident.
+const DISTINCTIVE_LENGTH: usize = 8;
+
+/// One charge's key, and the values that the placeholders have for its payment.
+struct Example<'a> {
+    key: &'a str,
+    values: Vec<&'a str>,
+}
+
+impl Proposal {
+    /// The placeholders that a template of the provider key can have with this mapping.
+    pub fn key_placeholders(&self) -> Vec<&'static str> {
+        let early_payments = self
+            .payments
+            .as_ref()
+            .filter(|_| !self.lacks_link() && !self.inserts_payment());
+        let with_order = early_payments.or(self.separate_records());
+        let sources = [
+            ("{key}", self.records.as_ref(), "key"),
+            ("{scope}", self.records.as_ref(), "scope"),
+            ("{payment}", early_payments, "id"),
+            ("{order}", with_order, "order_id"),
+        ];
+        sources
+            .into_iter()
+            .filter(|(_, relation, role)| relation.is_some_and(|found| found.get(role).is_some()))
+            .map(|(placeholder, ..)| placeholder)
+            .collect()
+    }
+
+    /// Sets the template on the records, or on the payments if there are none.
+    pub fn set_key_template(&mut self, template: String) {
+        if let Some(relation) = self.key_holder(Part::Record) {
+            relation.set("provider_key", Source::Template(template), Sure);
+        }
+    }
+
+    /// Returns the relation that is to have the provider key, after removing any earlier guess.
+    fn key_holder(&mut self, part: Part) -> Option<&mut Relation> {
+        for relation in self.payments.iter_mut().chain(&mut self.records) {
+            relation.remove("provider_key");
+        }
+        if part == Part::Record && self.separate_records().is_some() {
+            self.records.as_mut()
+        } else {
+            self.payments.as_mut()
+        }
+    }
+}
+
+impl Discovery {
+    /// Maps the column or template that gives the key of every charge, and returns its name.
+    /// `charges` has the charge that was found for each operation.
+    pub fn learn_provider_key(
+        &mut self,
+        history: &History,
+        charges: &[Option<&Observed>],
+    ) -> Option<String> {
+        let pairs: Vec<(&Operation, &str)> = history
+            .operations
+            .iter()
+            .zip(charges)
+            .filter_map(|(operation, charge)| {
+                Some((operation, (*charge)?.provider_key.as_ref()?.as_str()))
+            })
+            .collect();
+        let names = self.proposal.key_placeholders();
+        let examples: Vec<Example<'_>> = pairs
+            .iter()
+            .map(|(operation, key)| Example {
+                key,
+                values: names
+                    .iter()
+                    .map(|name| value_of(operation, name, history))
+                    .collect(),
+            })
+            .collect();
+        if let Some(template) = find_template(&names, &examples) {
+            self.proposal.set_key_template(template.clone());
+            return Some(template);
+        }
+        let (first, _) = pairs.first()?;
+        let early = [Part::Record, Part::Payment]
+            .into_iter()
+            .filter(|part| *part == Part::Record || !history.inserts_payment());
+        let mut columns = early.flat_map(|part| {
+            first
+                .rows
+                .get(&part)
+                .into_iter()
+                .flat_map(|row| row.keys())
+                .map(move |column| (part, column))
+        });
+        let (part, column) = columns.find(|(part, column)| {
+            pairs.iter().all(|(operation, key)| {
+                let value = operation
+                    .rows
+                    .get(part)
+                    .and_then(|own| row::column_text(own, column));
+                value.as_deref() == Some(key)
+            })
+        })?;
+        let relation = self.proposal.key_holder(part)?;
+        relation.set("provider_key", Source::One(column.clone()), Sure);
+        Some(format!("column {column}"))
+    }
+}
+
+fn value_of<'a>(operation: &'a Operation, placeholder: &str, history: &History) -> &'a str {
+    let record = &operation.detail.record;
+    // Where the payment carries its own key, the operation is named by the payment's id.
+    let own_key = || {
+        let table = history.tables.get(&Part::Payment)?;
+        let column = table.own_key.as_ref()?;
+        operation.rows.get(&Part::Payment)?.get(column)?.as_str()
+    };
+    match placeholder {
+        "{key}" => own_key().unwrap_or(record.id.key.as_str()),
+        "{scope}" => record.id.scope.as_str(),
+        "{payment}" => record.payment.as_ref().map_or("", |id| id.as_str()),
+        _ => record.order.as_ref().map_or("", |id| id.as_str()),
+    }
+}
+
+/// Returns a template that gives every example's key. Earlier placeholders are preferred, and all to fixed text.
+fn find_template(names: &[&str], examples: &[Example<'_>]) -> Option<String> {
+    let keys: Vec<&str> = examples.iter().map(|example| example.key).collect();
+    let first = keys.first()?;
+    if keys.iter().any(|key| key.len() > LONGEST_KEY) {
+        return None;
+    }
+    let template = complete(names, examples, &keys, &mut BTreeSet::new())?;
+    let identifies = |(nth, name): (usize, &&str)| {
+        let is_distinctive = keys.iter().any(|key| key != first)
+            || examples.iter().all(|one| {
+                one.values
+                    .get(nth)
+                    .is_some_and(|value| value.len() >= DISTINCTIVE_LENGTH)
+            });
+        *name != "{scope}" && template.contains(name) && is_distinctive
+    };
+    names.iter().enumerate().any(identifies).then_some(template)
+}
+
+/// Returns the template of what is left of each key. `dead_ends` holds the lengths at which there is none.
+fn complete(
+    names: &[&str],
+    examples: &[Example<'_>],
+    rests: &[&str],
+    dead_ends: &mut BTreeSet<Vec<usize>>,
+) -> Option<String> {
+    if rests.iter().all(|rest| rest.is_empty()) {
+        return Some(String::new());
+    }
+    if !dead_ends.insert(rests.iter().map(|rest| rest.len()).collect()) {
+        return None;
+    }
+    for (nth, name) in names.iter().enumerate() {
+        let after = rests.iter().zip(examples).map(|(rest, example)| {
+            rest.strip_prefix(example.values.get(nth).filter(|value| !value.is_empty())?)
+        });
+        if let Some(after) = after.collect::<Option<Vec<&str>>>()
+            && let Some(tail) = complete(names, examples, &after, dead_ends)
+        {
+            return Some(format!("{name}{tail}"));
+        }
+    }
+    let letter = rests.first()?.chars().next()?;
+    let after: Option<Vec<&str>> = rests.iter().map(|rest| rest.strip_prefix(letter)).collect();
+    let tail = complete(names, examples, &after?, dead_ends)?;
+    let doubled = ['{', '}'].contains(&letter).then_some(letter);
+    Some(
+        std::iter::once(letter)
+            .chain(doubled)
+            .chain(tail.chars())
+            .collect(),
+    )
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn template(examples: &[(&str, [&str; 3])]) -> Option<String> {
+        let examples: Vec<Example<'_>> = examples
+            .iter()
+            .map(|(key, values)| Example {
+                key,
+                values: values.to_vec(),
+            })
+            .collect();
+        find_template(&["{key}", "{scope}", "{payment}"], &examples)
+    }
+
+    #[test]
+    fn a_template_has_to_give_every_key() {
+        let scoped = [
+            ("pay:acme:k1", ["k1", "acme", "1"]),
+            ("pay:acme:k2", ["k2", "acme", "2"]),
+        ];
+        assert_eq!(template(&scoped).unwrap(), "pay:{scope}:{key}");
+        let numbered = [("v1-1", ["a", "s", "1"]), ("v1-12", ["b", "s", "12"])];
+        assert_eq!(template(&numbered).unwrap(), "v1-{payment}");
+        let hashed = [("9f86d0", ["a", "s", "9"]), ("60303a", ["b", "s", "6"])];
+        assert_eq!(template(&hashed), None);
+    }
+
+    #[test]
+    fn one_short_value_or_a_scope_alone_proves_no_template() {
+        assert_eq!(template(&[("charge-1", ["a", "s", "1"])]), None);
+        assert_eq!(
+            template(&[("t:a", ["x", "a", "1"]), ("t:b", ["y", "b", "2"])]),
+            None
+        );
+        assert_eq!(
+            template(&[("c-7f3a9b21", ["7f3a9b21", "s", "1"])]).unwrap(),
+            "c-{key}"
+        );
+    }
+}

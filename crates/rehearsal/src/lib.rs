@@ -1,0 +1,18 @@
+//! Rehearses a resume on payments that the service has finished itself, whose right outcome is known.
+//!
+//! The crate is pure. The store reads a [`history::History`] and evaluates `[finish]`, the engine
+//! makes the look-ups, and this crate compares both with what the service did:
+//!
+//! - [`crash`] hides what a crash would have lost, and [`look_up`] judges the look-up and the recovery table;
+//! - [`changes`] finds the columns that the service sets when it finishes, and [`writes`] compares `[finish]` with them;
+//! - [`report`] counts the results, and [`summary`] is what is kept of them.
+
+pub mod changes;
+pub mod crash;
+mod example;
+pub mod history;
+pub mod look_up;
+pub mod report;
+pub mod summary;
+pub mod value;
+pub mod writes;

@@ -1,0 +1,282 @@
+//! Reads stored values the way a service does: documents through their encoding, and times in any usual form.
+
+use base64::Engine as _;
+use base64::engine::general_purpose::STANDARD;
+use chrono::{DateTime, NaiveDateTime, SecondsFormat, TimeDelta};
+use payments::time::Instant;
+use serde_json::Value;
+
+/// The way in which a text holds a JSON document.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum Encoding {
+    Json,
+    Base64,
+    /// UTF-8 in a `bytea` column.
+    Bytes,
+}
+
+/// Returns the JSON object or list that a text holds.
+pub fn decode(value: &Value) -> Option<(Encoding, Value)> {
+    let text = value.as_str()?;
+    let (encoding, bytes) = if let Some(digits) = text.strip_prefix("\\x") {
+        (Encoding::Bytes, from_hex(digits)?)
+    } else if text.trim_start().starts_with(['{', '[']) {
+        (Encoding::Json, text.as_bytes().to_vec())
+    } else {
+        (Encoding::Base64, STANDARD.decode(text).ok()?)
+    };
+    let document: Value = serde_json::from_slice(&bytes).ok()?;
+    (document.is_object() || document.is_array()).then_some((encoding, document))
+}
+
+/// Returns the document that a text holds, or else the value itself.
+pub fn decoded(value: &Value) -> Value {
+    decode(value).map_or_else(|| value.clone(), |(_, document)| document)
+}
+
+impl Encoding {
+    pub fn encode(self, document: &Value) -> Value {
+        let text = document.to_string();
+        Value::String(match self {
+            Self::Json => text,
+            Self::Base64 => STANDARD.encode(text),
+            Self::Bytes => format!("\\x{}", payments::text::hex(text.as_bytes())),
+        })
+    }
+}
+
+fn from_hex(digits: &str) -> Option<Vec<u8>> {
+    let byte = |pair: &[u8]| u8::from_str_radix(std::str::from_utf8(pair).ok()?, 16).ok();
+    digits.as_bytes().chunks(2).map(byte).collect()
+}
+
+/// Whether a value is NULL, or what frameworks store in its place.
+pub fn is_empty(value: &Value) -> bool {
+    match value {
+        Value::Null => true,
+        Value::String(text) => ["", "{}", "[]", "\\x"].contains(&text.as_str()),
+        Value::Array(items) => items.is_empty(),
+        Value::Object(fields) => fields.is_empty(),
+        Value::Bool(_) | Value::Number(_) => false,
+    }
+}
+
+pub fn is_uuid(value: &Value) -> bool {
+    value.as_str().is_some_and(|text| {
+        let groups = text.split('-');
+        groups.map(str::len).eq([8, 4, 4, 4, 12])
+            && text.chars().all(|c| c == '-' || c.is_ascii_hexdigit())
+    })
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum TimeForm {
+    Zoned,
+    /// A timestamp without a zone. It is read as if it were UTC.
+    Local,
+    EpochSeconds,
+    EpochMillis,
+}
+
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub struct StoredTime {
+    pub at: Instant,
+    pub form: TimeForm,
+}
+
+/// A number counts as a time only if it is this close to the operation.
+const NEAR: TimeDelta = TimeDelta::days(400);
+
+impl StoredTime {
+    pub fn zoned(at: Instant) -> Self {
+        let form = TimeForm::Zoned;
+        Self { at, form }
+    }
+
+    /// Reads a value of an operation that was created at `near`.
+    pub fn read(value: &Value, near: Instant) -> Option<Self> {
+        let time = |at, form| Self { at, form };
+        if let Some(text) = value.as_str() {
+            let zoned = DateTime::parse_from_rfc3339(text).ok();
+            let local = || text.parse::<NaiveDateTime>().ok();
+            return zoned
+                .map(|at| time(at.to_utc(), TimeForm::Zoned))
+                .or_else(|| Some(time(local()?.and_utc(), TimeForm::Local)));
+        }
+        let written = value.as_number()?.to_string();
+        let number: i64 = written.split('.').next()?.parse().ok()?;
+        [
+            (DateTime::from_timestamp(number, 0), TimeForm::EpochSeconds),
+            (
+                DateTime::from_timestamp_millis(number),
+                TimeForm::EpochMillis,
+            ),
+        ]
+        .into_iter()
+        .filter_map(|(at, form)| Some(time(at?, form)))
+        .find(|time| (time.at - near).abs() < NEAR)
+    }
+
+    /// The instant, given the seconds by which timestamps without a zone are ahead of UTC.
+    pub fn instant(self, utc_offset: i64) -> Instant {
+        if self.form == TimeForm::Local {
+            self.earlier_by(utc_offset).at
+        } else {
+            self.at
+        }
+    }
+
+    #[must_use]
+    pub fn earlier_by(self, seconds: i64) -> Self {
+        let shift = TimeDelta::try_seconds(seconds);
+        let at = shift.and_then(|shift| self.at.checked_sub_signed(shift));
+        Self {
+            at: at.unwrap_or(self.at),
+            ..self
+        }
+    }
+
+    pub fn to_value(self) -> Value {
+        match self.form {
+            TimeForm::Zoned => self.at.to_rfc3339_opts(SecondsFormat::AutoSi, false).into(),
+            TimeForm::Local => self.at.format("%Y-%m-%dT%H:%M:%S%.f").to_string().into(),
+            TimeForm::EpochSeconds => self.at.timestamp().into(),
+            TimeForm::EpochMillis => self.at.timestamp_millis().into(),
+        }
+    }
+}
+
+/// The seconds by which a time may differ from the expected one. A service takes a moment between
+/// its writes, and a long expiry may be rounded.
+pub fn time_tolerance(offset: i64) -> i64 {
+    300 + offset.abs() / 100
+}
+
+/// The first place at which two values differ.
+#[derive(Debug, Clone, PartialEq)]
+pub struct Mismatch {
+    /// The keys that lead to it inside a document.
+    pub path: Vec<String>,
+    pub ours: Value,
+    pub theirs: Value,
+}
+
+/// Compares the values of one operation.
+#[derive(Debug, Clone, Copy)]
+pub struct Comparison {
+    /// The time at which the service finished the operation.
+    pub finished_at: Instant,
+    /// Whether our value has a new UUID, which equals any other UUID.
+    pub has_generated_id: bool,
+}
+
+impl Comparison {
+    /// Documents are compared as values if both have the same encoding, and times within [`time_tolerance`].
+    pub fn mismatch(self, ours: &Value, theirs: &Value) -> Option<Mismatch> {
+        if self.is_same(ours, theirs) {
+            return None;
+        }
+        if let Some(((one, ours), (other, theirs))) = decode(ours).zip(decode(theirs))
+            && one == other
+        {
+            return self.mismatch(&ours, &theirs);
+        }
+        let below = |key: String, ours, theirs| {
+            let mut mismatch = self.mismatch(ours, theirs)?;
+            mismatch.path.insert(0, key);
+            Some(mismatch)
+        };
+        match (ours, theirs) {
+            (Value::Object(ours), Value::Object(theirs))
+                if ours.len() == theirs.len()
+                    && ours.keys().all(|key| theirs.contains_key(key)) =>
+            {
+                let mut fields = ours.iter();
+                fields.find_map(|(key, ours)| below(key.clone(), ours, theirs.get(key)?))
+            }
+            (Value::Array(ours), Value::Array(theirs)) if ours.len() == theirs.len() => {
+                let mut items = ours.iter().zip(theirs).enumerate();
+                items.find_map(|(nth, (ours, theirs))| below(nth.to_string(), ours, theirs))
+            }
+            _ => Some(Mismatch {
+                path: Vec::new(),
+                ours: ours.clone(),
+                theirs: theirs.clone(),
+            }),
+        }
+    }
+
+    fn is_same(self, ours: &Value, theirs: &Value) -> bool {
+        let time = |value| StoredTime::read(value, self.finished_at);
+        if let Some((ours, theirs)) = time(ours).zip(time(theirs)) {
+            let offset = (theirs.at - self.finished_at).num_seconds();
+            let gap = (ours.at - theirs.at).num_seconds().abs();
+            return ours.form == theirs.form && gap <= time_tolerance(offset);
+        }
+        // 12.50 and 12.5 are the same amount, and so are 12 and 12.0.
+        let is_same_number = (ours.is_f64() || theirs.is_f64())
+            && (ours.as_f64().zip(theirs.as_f64()))
+                .is_some_and(|(ours, theirs)| ours.total_cmp(&theirs).is_eq());
+        ours == theirs
+            || is_same_number
+            || (self.has_generated_id && is_uuid(ours) && is_uuid(theirs))
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::json;
+
+    use super::*;
+
+    fn path_of_mismatch(ours: &Value, theirs: &Value) -> Option<String> {
+        let comparison = Comparison {
+            finished_at: "2026-03-01T12:00:00Z".parse().unwrap(),
+            has_generated_id: false,
+        };
+        Some(comparison.mismatch(ours, theirs)?.path.join("."))
+    }
+
+    #[test]
+    fn documents_are_equal_as_values_but_only_in_the_same_encoding() {
+        let document = json!({"id": 7, "result": {"body": "{\"a\":1,\"b\":2}"}});
+        let spaced = json!(r#"{"result": {"body": "{\"b\": 2, \"a\": 1}"}, "id": 7}"#);
+        assert_eq!(
+            path_of_mismatch(&spaced, &Encoding::Json.encode(&document)),
+            None
+        );
+        for other in [Encoding::Base64, Encoding::Bytes] {
+            let encoded = other.encode(&document);
+            assert_eq!(decode(&encoded), Some((other, document.clone())));
+            assert_eq!(path_of_mismatch(&spaced, &encoded).as_deref(), Some(""));
+        }
+        let wrong = json!({"id": 7, "result": {"body": "{\"a\":1,\"b\":\"2\"}"}});
+        assert_eq!(
+            path_of_mismatch(&wrong, &document).as_deref(),
+            Some("result.body.b")
+        );
+    }
+
+    #[test]
+    fn times_may_differ_by_moments_but_not_by_an_hour_or_in_their_form() {
+        let tomorrow = json!("2026-03-02T12:00:00+00:00");
+        for (ours, is_same) in [
+            (json!("2026-03-02T12:00:41.5Z"), true),
+            (json!("2026-03-02T13:00:00+01:00"), true),
+            (json!("2026-03-02T13:00:00+00:00"), false),
+            (json!("2026-03-01T12:00:00+00:00"), false),
+            (json!(1_772_452_800), false),
+        ] {
+            assert_eq!(
+                path_of_mismatch(&ours, &tomorrow).is_none(),
+                is_same,
+                "{ours}"
+            );
+        }
+        assert_eq!(
+            path_of_mismatch(&json!(1_772_452_800_000_i64), &json!(1_772_452_801_234_i64)),
+            None
+        );
+        assert!(path_of_mismatch(&json!(1_200), &json!(1_201)).is_some());
+    }
+}

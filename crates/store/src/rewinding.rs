@@ -1,0 +1,58 @@
+//! Shows finished operations as a crash would have left them, so that a rehearsal can run the real look-up.
+
+use std::collections::BTreeSet;
+
+use super::locked;
+use super::postgres::PgStore;
+use guard::record_facts::RecordFacts;
+use payments::answer::Answer;
+use payments::ids::{PaymentId, RecordId};
+use rehearsal::crash::{Crash, Survival};
+use rehearsal::history::Operation;
+
+/// The operations whose outcome this store hides from its reads.
+#[derive(Debug, Default)]
+pub(super) struct Rewound {
+    crash: Crash,
+    records: BTreeSet<RecordId>,
+    /// The rows that would not store their charge's id yet.
+    payments: BTreeSet<PaymentId>,
+}
+
+impl PgStore {
+    /// From now on, this store reads these operations as this crash would have left them. Look-ups
+    /// then run unchanged. Such a store must not be used for anything but a rehearsal.
+    pub fn rewind(&self, operations: &[Operation], crash: Crash) {
+        let records = operations.iter().map(|one| &one.detail.record);
+        let payments = records.clone().flat_map(|record| {
+            let stand_in = PaymentId::new(format!("of key {}", record.id.key));
+            record.payment.clone().into_iter().chain([stand_in])
+        });
+        **locked(&self.rewound) = Rewound {
+            crash,
+            records: records.map(|record| record.id.clone()).collect(),
+            payments: payments
+                .filter(|_| crash.provider_id == Survival::Lost)
+                .collect(),
+        };
+    }
+
+    /// Hides the outcome of an operation that is being rehearsed.
+    pub(super) fn hide_outcome(&self, facts: &mut RecordFacts) {
+        let rewound = locked(&self.rewound);
+        let id = facts.detail.record.id.clone();
+        if !rewound.records.contains(&id) {
+            return;
+        }
+        rewound.crash.rewind(&mut facts.detail, facts.at);
+        let order = &mut facts.detail.record.order;
+        *order = order.take().or(self.known_of(&id).order);
+        facts.evidence.clear();
+        facts.timeline = Answer::known(Vec::new(), facts.at);
+    }
+
+    /// Whether a rehearsal hides that this payment stores its charge's id.
+    pub(super) fn hides_charge_of(&self, payment: Option<&PaymentId>) -> bool {
+        payment.is_some_and(|payment| locked(&self.rewound).payments.contains(payment))
+    }
+}

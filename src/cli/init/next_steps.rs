@@ -1,0 +1,116 @@
+//! The commands that remain after `init`, with their values filled in.
+
+use crate::cli::connect;
+use crate::cli::install::INSTALL_URL;
+use crate::cli::out::Out;
+use config::settings::Settings;
+use payments::environment::EnvironmentKind;
+use payments::money::Money;
+use rehearsal::history::History;
+
+/// Prints nothing if schema `unstuck` is installed for this configuration.
+pub async fn print(settings: &Settings, history: Option<&History>, out: &mut Out<'_>) {
+    let Some((environment, store)) = settings
+        .environment
+        .as_ref()
+        .zip(connect::patient_store(settings).ok())
+    else {
+        return;
+    };
+    let Ok(facts) = store.connect().await else {
+        return;
+    };
+    if facts.environment.is_some() && facts.read_only.is_none() {
+        return;
+    }
+    let suffix = store.role_suffix().await.unwrap_or_default();
+    let (name, kind) = (&environment.name, environment.kind.as_str());
+    let owner = store
+        .database_owner()
+        .await
+        .unwrap_or_else(|_| "OWNER".to_owned());
+    let address = settings
+        .database
+        .as_ref()
+        .map(|address| address.for_user(&owner))
+        .unwrap_or_default();
+    let psql = |sql: &str| format!("psql \"${INSTALL_URL}\" -c {}", shell_word(sql));
+    let grant = |role: &str, login: &str| psql(&format!("GRANT unstuck_{role}{suffix} TO {login}"));
+    out.line("");
+    out.line("To resume payments, the database's owner runs:");
+    for command in [
+        format!("export {INSTALL_URL}={}", shell_word(&address)),
+        format!("unstuck install --apply --environment {name} --kind {kind}"),
+        grant("operator", &sql_name(&facts.role)),
+    ] {
+        out.line(&format!("  {command}"));
+    }
+    out.line("For a second person who approves, and for people who only read, put in their database users:");
+    out.line(&format!("  {}", grant("approver", "APPROVER")));
+    out.line(&format!("  {}", grant("reader", "SUPPORT")));
+    if environment.kind != EnvironmentKind::Production {
+        return;
+    }
+    let Some(limit) = history.and_then(approval_limit) else {
+        return out.line(
+            "Every resume needs approval until you set a limit, as docs/acting.md describes.",
+        );
+    };
+    let currency = limit.currency.code();
+    out.line(&format!(
+        "Every resume needs approval until you set a limit. Nine in ten of the sampled payments are below {limit}:"
+    ));
+    out.line(&format!(
+        "  {}",
+        psql(&format!(
+            "SELECT unstuck.set_approval_limit('{currency}', {})",
+            limit.minor
+        ))
+    ));
+    out.line(&format!(
+        "  and add {currency} = {} under [policy.approval] in the configuration.",
+        limit.minor
+    ));
+}
+
+/// A round amount above nine in ten of the payments in the newest one's currency.
+fn approval_limit(history: &History) -> Option<Money> {
+    let amounts = history
+        .operations
+        .iter()
+        .filter_map(|one| one.detail.record.money.as_ref());
+    let currency = &amounts.clone().next()?.currency;
+    let mut minor: Vec<i64> = amounts
+        .filter(|one| one.currency == *currency)
+        .map(|one| one.minor)
+        .collect();
+    minor.sort_unstable();
+    let usual = *minor.get(minor.len() * 9 / 10)?;
+    let unit = 10_i64.pow(usual.checked_ilog10()?);
+    let is_code = currency
+        .code()
+        .chars()
+        .all(|letter| letter.is_ascii_uppercase());
+    is_code.then(|| Money::new((usual / unit + 1).saturating_mul(unit), currency.code()))
+}
+
+fn sql_name(name: &str) -> String {
+    let is_plain = name.starts_with(|c: char| c.is_ascii_lowercase())
+        && name
+            .chars()
+            .all(|c| c.is_ascii_lowercase() || c.is_ascii_digit() || c == '_');
+    if is_plain {
+        name.to_owned()
+    } else {
+        format!("\"{}\"", name.replace('"', "\"\""))
+    }
+}
+
+/// Quotes a text for a POSIX shell.
+fn shell_word(text: &str) -> String {
+    if text.contains('\'') && !text.contains(['"', '$', '`', '\\', '!']) {
+        format!("\"{text}\"")
+    } else {
+        format!("'{}'", text.replace('\'', "'\\''"))
+    }
+}

@@ -1,0 +1,157 @@
+//! What `init` turns on, and where the result of a rehearsal is shown.
+
+use serde_json::Value;
+use sqlx::ConnectOptions as _;
+
+use super::{MAPPING, Shop, rehearse};
+use crate::init::recovery::{assert_has_lines, configuration, init_with_answers};
+
+fn plan(shop: &Shop) -> Value {
+    let ran = shop.place.run(&["resume", "key", "request-8", "--json"]);
+    serde_json::from_str(&ran.output).unwrap_or_else(|_| panic!("{ran:?}"))
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn init_learns_everything_that_the_service_writes() {
+    let shop = Shop::start("").await;
+    shop.configure("");
+    let ran = shop.place.run(&["init", "--yes", "--finish"]);
+    assert_eq!(ran.code, 0, "{ran:?}");
+    assert_has_lines(
+        &configuration(&shop.place),
+        r#"
+        provider_key = { template = "pay:acme:{key}" }
+        lease_until = "expires_at"
+        expires_at = "expires_at"
+        card_last4 = "card_last4"
+        code = { sql = "details ->> 'order_number'" }
+        worker_life = "30m"
+        payments = { status = "succeeded", charge_id = "{ref}", lock_version = { sql = "lock_version + 1" } }
+        orders = { status = "paid", paid_on = "{now}" }
+        insert.outbox = { payment_id = "{payment}", event_type = "payment.succeeded" }"#,
+    );
+    assert_eq!(plan(&shop)["rehearsal"]["state"], "agreed");
+    let (code, report) = rehearse(&shop.place);
+    assert_eq!(
+        (code, &report["steps"]["fail"]["rows_compared"]),
+        (0, &1.into()),
+        "{report}"
+    );
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_step_with_a_value_that_no_rule_gives_stays_off() {
+    let receipts = "ALTER TABLE payments ADD receipt text; UPDATE payments SET receipt = md5(id::text) WHERE status = 'succeeded'";
+    let shop = Shop::start(receipts).await;
+    shop.configure("");
+    let ran = shop.place.run(&["init", "--yes", "--finish"]);
+    assert_eq!(ran.code, 1, "{ran:?}");
+    let text = configuration(&shop.place);
+    assert!(
+        text.lines()
+            .all(|line| line.starts_with('#') || !line.contains(".finish")),
+        "{text}"
+    );
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn only_a_person_turns_finish_on_or_calls_a_worker_guarded() {
+    let shop = Shop::start("").await;
+    shop.configure("");
+    init_with_answers(&shop.place, &[""]);
+    assert!(configuration(&shop.place).contains("\n# [schemas."));
+
+    let ran = init_with_answers(&shop.place, &["yes", "soon", "guarded"]);
+    let text = configuration(&shop.place);
+    assert_has_lines(&text, "late_worker = \"guarded\"");
+    assert!(!text.contains("\n# [schemas."), "{ran:?}\n{text}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_result_is_outdated_by_a_changed_setting_and_not_by_a_comment() {
+    let shop = Shop::start("").await;
+    let state = |text: &str| {
+        shop.configure(text);
+        plan(&shop)["rehearsal"]["state"].clone()
+    };
+    assert_eq!(state(MAPPING), "never_run");
+    let before = shop.place.run(&["doctor"]).code;
+    rehearse(&shop.place);
+    assert_eq!(state(&format!("# ours\n{MAPPING}")), "agreed");
+    assert_eq!(state(&format!("settle = '3m'\n{MAPPING}")), "outdated");
+    assert_eq!(state(&MAPPING.replace("pay:acme", "pay")), "outdated");
+    let wrong = MAPPING.replace("= 201", "= 200");
+    assert_eq!(state(&wrong), "outdated");
+    rehearse(&shop.place);
+    assert_eq!(state(&wrong), "differs");
+
+    let doctor = shop.place.run(&["doctor"]);
+    assert!(doctor.output.contains("rehearsal: 1 of 7"), "{doctor:?}");
+    assert_eq!(doctor.code, before);
+    let script = shop.place.run(&["install", "--print"]);
+    assert!(
+        script.code == 0 && script.complained.contains("1 of 7"),
+        "{script:?}"
+    );
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn an_unmapped_store_of_keys_is_named_until_it_is_ignored() {
+    let tables =
+        "CREATE TABLE api_cache (cache_key text PRIMARY KEY, value text, expires timestamptz);
+        CREATE TABLE sessions (session_key text PRIMARY KEY, data text, expires timestamptz)";
+    let shop = Shop::start(tables).await;
+    shop.configure(MAPPING);
+    assert_eq!(
+        plan(&shop)["unmapped_key_stores"],
+        serde_json::json!(["public.api_cache"])
+    );
+    assert!(
+        shop.place
+            .run(&["doctor"])
+            .output
+            .contains("public.api_cache")
+    );
+    shop.configure(&format!(
+        "[schemas.shop]\nignored_tables = ['api_cache']\n{MAPPING}"
+    ));
+    assert_eq!(plan(&shop)["unmapped_key_stores"], serde_json::json!([]));
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_login_that_could_read_before_the_install_still_can() {
+    let mut shop = Shop::start("").await;
+    shop.configure(MAPPING);
+    let login = shop.database.create_login("support", &[]).await.unwrap();
+    let owner = shop.database.admin_options();
+    let grant = format!(
+        "GRANT SELECT ON ALL TABLES IN SCHEMA public TO {}",
+        demo::sql::ident(&login.name)
+    );
+    demo::sql::run(&mut owner.connect().await.unwrap(), &grant)
+        .await
+        .unwrap();
+    let place = shop
+        .place
+        .with(
+            "UNSTUCK_DATABASE_URL",
+            shop.database.login_options(&login).to_url_lossy().as_str(),
+        )
+        .with(
+            "UNSTUCK_INSTALL_DATABASE_URL",
+            owner.to_url_lossy().as_str(),
+        );
+    let installed = place.run(&[
+        "install",
+        "--apply",
+        "--kind",
+        "staging",
+        "--environment",
+        "staging",
+    ]);
+    assert_eq!(installed.code, 0, "{installed:?}");
+    let ran = place.run(&["triage", "108", "--lookup", "--json"]);
+    let answer: Value = serde_json::from_str(&ran.output).unwrap();
+    assert_eq!(answer["verdict"], "paid_not_recorded", "{ran:?}");
+    assert_eq!(rehearse(&place).0, 0);
+}
