@@ -30,8 +30,7 @@ pub const NOT_INSTALLED: &str =
     "Schema unstuck is not installed in this database. See: unstuck install --print";
 
 /// The message for those queries where it is installed, and the database user has none of its roles.
-const NOT_A_READER: &str = "This database user may not read schema unstuck. Ask an administrator to GRANT it the role \
-     unstuck_reader (to read) or unstuck_operator, which may also make changes";
+const NOT_A_READER: &str = "This database user may not read schema unstuck. Ask an administrator for its reader or operator role";
 
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct RuleFile {
