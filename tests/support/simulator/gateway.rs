@@ -4,7 +4,7 @@
 use chrono::DateTime;
 use serde_json::{Value, json};
 
-use super::shop::{Attempt, ChargeState, HOUR, Order, Provider, Shop, Trace, Weather};
+use super::shop::{Attempt, ChargeState, HOUR, Order, Provider, Shop, StoredId, Trace, Weather};
 use crate::support::http::{MockServer, Request, Response};
 use crate::support::stripe::{Fault, Stripe, intent, seconds_ago, with_fields};
 
@@ -20,10 +20,14 @@ pub struct Gateway {
 }
 
 pub fn stored_id(shop: &Shop, attempt: &Attempt) -> String {
-    match shop.provider {
-        Provider::Stripe => format!("pi_{}", attempt.name),
-        Provider::Mollie => format!("tr_{}", attempt.name),
-    }
+    let prefix = match (shop.provider, shop.stored_id) {
+        (Provider::Stripe, StoredId::Payment | StoredId::Link) => "pi",
+        (Provider::Stripe, StoredId::Checkout) => "cs",
+        (Provider::Mollie, StoredId::Payment) => "tr",
+        (Provider::Mollie, StoredId::Checkout) => "ord",
+        (Provider::Mollie, StoredId::Link) => "pl",
+    };
+    format!("{prefix}_{}", attempt.name)
 }
 
 impl Gateway {
@@ -78,6 +82,14 @@ async fn start_stripe(shop: &Shop) -> String {
         };
         let fields = json!({"created": seconds_ago(attempt.seconds_ago), "metadata": metadata(order, attempt)});
         stripe.add(with_fields(intent(name, order.cents, status), &fields));
+        if shop.stored_id == StoredId::Checkout {
+            let has_expired = attempt.state == ChargeState::Cancelled;
+            stripe.add(json!({
+                "id": stored_id(shop, attempt), "object": "checkout.session", "payment_intent": format!("pi_{name}"),
+                "status": if has_expired { "expired" } else { "complete" }, "amount_total": order.cents, "currency": "eur",
+                "created": seconds_ago(attempt.seconds_ago + 1), "livemode": false,
+            }));
+        }
         let charge = format!("ch_{name}");
         match attempt.state {
             ChargeState::Held { expires_in } => {
@@ -121,7 +133,8 @@ async fn start_mollie(shop: &Shop) -> String {
             ChargeState::ChargedBack => json!({"status": "paid", "amountChargedBack": amount}),
         };
         let common = json!({
-            "id": stored_id(shop, attempt), "mode": "test", "amount": amount,
+            "id": format!("tr_{}", attempt.name), "mode": "test", "amount": amount,
+            "orderId": (shop.stored_id == StoredId::Checkout).then(|| stored_id(shop, attempt)),
             "createdAt": time(attempt.seconds_ago), "metadata": metadata(order, attempt),
         });
         with_fields(common, &state)
@@ -156,11 +169,33 @@ fn mollie_response(payments: &[Value], request: &Request) -> Response {
         }
         name @ ("refunds" | "chargebacks") => list(name, &[], Value::Null),
         path => {
-            let id = path.trim_start_matches("payments/");
-            let found = payments.iter().find(|one| one["id"] == id);
-            found.map_or((404, json!({"title": "Not Found"})), |one| {
-                (200, one.clone())
-            })
+            let mut segments = path.split('/').skip(1);
+            let id = segments.next().unwrap_or_default();
+            let (prefix, name) = id.split_once('_').unwrap_or_default();
+            let Some(payment) = payments
+                .iter()
+                .find(|one| one["id"] == format!("tr_{name}"))
+            else {
+                return (404, json!({"title": "Not Found"}));
+            };
+            match (prefix, segments.next()) {
+                ("tr", _) => (200, payment.clone()),
+                (_, Some(_)) => list("payments", std::slice::from_ref(payment), Value::Null),
+                (_, None) => (200, mollie_checkout(id, payment)),
+            }
         }
     }
+}
+
+/// Returns the order or the payment link of one payment. It has expired if that payment has.
+fn mollie_checkout(id: &str, payment: &Value) -> Value {
+    let common = json!({"id": id, "mode": "test", "amount": payment["amount"], "createdAt": payment["createdAt"]});
+    let own = if id.starts_with("ord_") {
+        json!({"status": payment["status"], "_embedded": {"payments": [payment]}})
+    } else if payment["status"] == "expired" {
+        json!({"expiresAt": payment["createdAt"]})
+    } else {
+        json!({"paidAt": payment["createdAt"]})
+    };
+    with_fields(common, &own)
 }

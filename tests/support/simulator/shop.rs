@@ -15,6 +15,16 @@ pub enum Provider {
     Mollie,
 }
 
+/// The kind of id that the shop's rows store.
+#[derive(Debug, Clone, Copy, PartialEq, Eq)]
+pub enum StoredId {
+    Payment,
+    /// A Checkout Session at Stripe, or an order at Mollie.
+    Checkout,
+    /// A payment link at Mollie, which its payment does not name.
+    Link,
+}
+
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Weather {
     Fine,
@@ -184,6 +194,7 @@ impl Order {
 pub struct Shop {
     pub seed: u64,
     pub provider: Provider,
+    pub stored_id: StoredId,
     pub weather: Weather,
     pub records: Records,
     pub checks_first: bool,
@@ -215,13 +226,18 @@ impl Shop {
             orders: orders
                 .map(|(number, story)| Order::draw(number, story, &mut rng))
                 .collect(),
+            stored_id: match (rng.u8(..3), provider) {
+                (1, _) => StoredId::Checkout,
+                (2, Provider::Mollie) => StoredId::Link,
+                _ => StoredId::Payment,
+            },
         }
     }
 
     pub fn name(&self) -> String {
         format!(
-            "seed {} ({:?}, {:?}, {:?})",
-            self.seed, self.provider, self.weather, self.records
+            "seed {} ({:?}, {:?}, {:?}, {:?})",
+            self.seed, self.provider, self.stored_id, self.weather, self.records
         )
     }
 
