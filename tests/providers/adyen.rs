@@ -101,5 +101,9 @@ async fn check_compares_the_notifications_with_the_payments() {
         shop.ground.run(&change).await;
         let ran = operator.run(&["check"]);
         assert_eq!(ran.code, code, "{change}: {ran:?}");
+        if change.contains("AUTHORISATION") {
+            let answer = triage(&operator, "ord_2", "en");
+            assert_eq!(answer["orders"][0]["taken"]["EUR"], 3000, "{answer}");
+        }
     }
 }

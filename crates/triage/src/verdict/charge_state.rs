@@ -465,7 +465,12 @@ fn add_events<'a>(
                 (Some(Says::Taken), _)
                     if ours.contains(name) || (ours.is_empty() && !has_other_id(all, name)) =>
                 {
-                    all.insert(name, MergedCharge::new(name, Source::Reported, event.at));
+                    let seen = MergedCharge {
+                        kept: event.amount,
+                        currency: event.currency.as_ref(),
+                        ..MergedCharge::new(name, Source::Reported, event.at)
+                    };
+                    all.insert(name, seen);
                 }
                 (Some(Says::Taken) | None, _) => continue,
                 // Two ids with the same prefix are different charges.
