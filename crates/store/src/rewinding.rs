@@ -17,6 +17,9 @@ pub(super) struct Rewound {
     records: BTreeSet<RecordId>,
     /// The rows that would not store their charge's id yet.
     payments: BTreeSet<PaymentId>,
+    /// Whether the service inserts a payment last and does not link it to the record. The row that
+    /// stores a charge is then the one that the crash would have lost.
+    has_unlinked_payments: bool,
 }
 
 impl PgStore {
@@ -28,8 +31,10 @@ impl PgStore {
             let stand_in = PaymentId::new(format!("of key {}", record.id.key));
             record.payment.clone().into_iter().chain([stand_in])
         });
+        let is_unlinked = records.clone().all(|record| record.payment.is_none());
         **locked(&self.rewound) = Rewound {
             crash,
+            has_unlinked_payments: is_unlinked && crash.payment_row == Survival::Lost,
             records: records.map(|record| record.id.clone()).collect(),
             payments: payments
                 .filter(|_| crash.provider_id == Survival::Lost)
@@ -53,6 +58,8 @@ impl PgStore {
 
     /// Whether a rehearsal hides that this payment stores its charge's id.
     pub(super) fn hides_charge_of(&self, payment: Option<&PaymentId>) -> bool {
-        payment.is_some_and(|payment| locked(&self.rewound).payments.contains(payment))
+        let rewound = locked(&self.rewound);
+        rewound.has_unlinked_payments
+            || payment.is_some_and(|payment| rewound.payments.contains(payment))
     }
 }
