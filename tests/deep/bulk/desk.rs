@@ -13,7 +13,6 @@ use guard::saved_plan::Status;
 use payments::ids::{Operator, ProviderName};
 use payments::policy::Context;
 use payments::time::Seconds;
-use provider::HttpProvider;
 use sqlx::postgres::PgConnectOptions;
 use store::postgres::PgStore;
 use tokio::sync::mpsc;
