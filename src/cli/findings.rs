@@ -91,13 +91,17 @@ impl Compared {
 
 async fn compare(all: &[Settings], variable: Variable<'_>) -> Result<Vec<Compared>, Failure> {
     let (consoles, _) = connect::consoles(all, connect::patient_store, Cadence::Once, variable);
-    let compared = consoles.into_iter().map(async |console| {
-        let console = console?;
-        let snapshot = console.observer.observe(Depth::Reconciled).await;
-        let snapshot = snapshot.map_err(Failure::no_answer)?;
-        Ok(Compared { console, snapshot })
-    });
+    let mut compared = Vec::new();
+    for console in consoles {
+        compared.push(compare_one(console?));
+    }
     join_all(compared).await.into_iter().collect()
+}
+
+async fn compare_one(console: Console) -> Result<Compared, Failure> {
+    let snapshot = console.observer.observe(Depth::Reconciled).await;
+    let snapshot = snapshot.map_err(Failure::no_answer)?;
+    Ok(Compared { console, snapshot })
 }
 
 pub async fn list(
