@@ -24,6 +24,16 @@ pub enum EvidenceStorage {
     Memory,
 }
 
+impl EvidenceStorage {
+    /// A stored look-up can authorise a change, so it never rests on saved evidence.
+    pub(crate) fn basis(self) -> Basis {
+        match self {
+            Self::Database => Basis::Fresh,
+            Self::Memory => Basis::Saved,
+        }
+    }
+}
+
 /// The outcome of an action, and the result of its provider look-up if it made one.
 pub type Executed = (Outcome, Option<Evidence>);
 
@@ -152,10 +162,7 @@ impl Session {
         let request = LookUpRequest::for_record(&self.store, &mut facts, &self.context.operator);
         let asks_provider = has_adapter(&self.providers, request.provider.as_ref());
         let asking = async {
-            let basis = match storage {
-                EvidenceStorage::Database => Basis::Fresh,
-                EvidenceStorage::Memory => Basis::Saved,
-            };
+            let basis = storage.basis();
             let mut results = look_up(&self.store, &self.providers, vec![request], basis).await;
             results.pop().unwrap_or(Err(NotAsked::NoRecord))
         };

@@ -1,12 +1,10 @@
 //! Reads records, looks them up and stores the results, on behalf of one operator.
 
-use crate::ask_provider::Basis;
 use std::sync::Arc;
 
 use crate::account::Account;
 use crate::clock;
 use crate::executor::{EvidenceStorage, stored_copy};
-use crate::group::SMALL_PLAN;
 use crate::look_up::{LookedUp, look_up_records};
 use crate::observer::{Depth, Observer};
 use guard::action::Request;
@@ -162,33 +160,11 @@ impl Session {
         plan.arm(facts, &OperatorInput::default(), &self.context, now)
     }
 
-    /// Looks up several records for a change or an approval, and stores the results. They are in the
-    /// same order.
-    pub async fn look_up_many(&self, records: Vec<RecordFacts>) -> Vec<Answered> {
-        self.look_up_together(records, EvidenceStorage::Database, Basis::Fresh)
-            .await
-    }
-
-    /// Looks up several records for a plan. Results that are not stored may rest on saved evidence.
-    pub async fn look_up_for_plan(
+    /// Looks up several records together, and returns the results in the same order.
+    pub async fn look_up_many(
         &self,
         records: Vec<RecordFacts>,
         storage: EvidenceStorage,
-    ) -> Vec<Answered> {
-        let (storage, basis) = match storage {
-            EvidenceStorage::Database if records.len() <= SMALL_PLAN => (storage, Basis::Fresh),
-            EvidenceStorage::Database | EvidenceStorage::Memory => {
-                (EvidenceStorage::Memory, Basis::Saved)
-            }
-        };
-        self.look_up_together(records, storage, basis).await
-    }
-
-    async fn look_up_together(
-        &self,
-        records: Vec<RecordFacts>,
-        storage: EvidenceStorage,
-        basis: Basis,
     ) -> Vec<Answered> {
         if let [only] = records.as_slice() {
             return vec![Box::pin(self.look_up_with_intent(only, storage)).await];
@@ -198,7 +174,7 @@ impl Session {
             &self.providers,
             &self.context.operator,
             records,
-            basis,
+            storage.basis(),
         )
         .await;
         let answered = |LookedUp { facts, evidence }| {

@@ -22,7 +22,7 @@ use store::contradictions::Contradiction;
 use super::BATCH;
 use super::canary::{RuleCheck, SatisfiedRules, earlier_objection};
 use crate::clock;
-use crate::executor::FinalCheck;
+use crate::executor::{EvidenceStorage, FinalCheck};
 use crate::session::{Session, Stopped, is_unanswered};
 
 /// The size of the batch that contains the canary.
@@ -152,7 +152,10 @@ impl<'a> Applying<'a> {
 
     async fn run(&mut self, slots: &mut [Slot<'a>]) {
         let (due, records) = self.precheck(slots).await;
-        let answers = self.session.look_up_many(records).await;
+        let answers = self
+            .session
+            .look_up_many(records, EvidenceStorage::Database)
+            .await;
         if answers.len() >= FIRST_BATCH && answers.iter().all(is_unanswered) {
             self.halt(PROVIDER_IS_DOWN);
         }

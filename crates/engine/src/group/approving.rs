@@ -7,6 +7,7 @@ use guard::saved_plan::{Ruling, Status, StepReport, StepResult, Verdict};
 use payments::ids::RecordId;
 
 use super::BATCH;
+use crate::executor::EvidenceStorage;
 use crate::session::{Session, Stopped};
 
 pub struct Approving<'a> {
@@ -79,7 +80,9 @@ impl<'a> Approving<'a> {
         let read = self.read(&slots).await;
         let (mut slots, mut records) = passed(slots, read);
         if self.ruling.verdict() == Verdict::Approve {
-            let answers = session.look_up_many(records).await;
+            let answers = session
+                .look_up_many(records, EvidenceStorage::Database)
+                .await;
             let answers = answers
                 .into_iter()
                 .map(|answer| answer.map(|(facts, _)| facts));

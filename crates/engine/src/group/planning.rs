@@ -56,7 +56,7 @@ impl<'a> Planning<'a> {
                 }
             }
         }
-        let answers = Box::pin(self.session.look_up_for_plan(records.clone(), self.storage)).await;
+        let answers = Box::pin(self.session.look_up_many(records.clone(), self.storage)).await;
         for (before, answer) in records.into_iter().zip(answers) {
             let id = &before.detail.record.id;
             results.push((id.clone(), answer.clone()));
