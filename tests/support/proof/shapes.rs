@@ -120,6 +120,7 @@ const MAY_BE_CALLED: &[&str] = &[
     "btrim",
     "by",
     "chr",
+    "character",
     "coalesce",
     "concat",
     "concat_ws",
