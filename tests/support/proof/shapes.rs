@@ -59,6 +59,8 @@ const OWN_FILES: &[&str] = &[
     include_str!("../../../crates/discover/src/shards.sql"),
     include_str!("../../../crates/store/src/poll/rules/proof.sql"),
     include_str!("../../../crates/store/src/locker.sql"),
+    include_str!("../../../crates/store/src/key_stores.sql"),
+    include_str!("../../../crates/mapping/src/hidden_tables.sql"),
     include_str!("../../../crates/discover/src/names.sql"),
     include_str!("../../../crates/discover/src/tables.sql"),
 ];
