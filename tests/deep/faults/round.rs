@@ -97,6 +97,10 @@ impl Rounds {
 
     /// The moments of several runs together: an answer that is there at once has no moment under way.
     async fn discover_all(&mut self, action: Action) -> Vec<Point> {
+        if action == Action::Fail {
+            // The first look-up of a decline calibrates the search. Those requests never come again.
+            self.discover(action).await;
+        }
         let mut points = self.discover(action).await;
         for _ in 1..TRIES {
             if missing(action, &points).is_none() {
