@@ -1,27 +1,28 @@
-//! A recoverer of one's own: what a payments team ports. `docs/recoverer.md` shows this file, and a test runs it.
+//! A recoverer that a payments team can port. `docs/recoverer.md` shows this file, and a test runs it.
 
 use sqlx::PgPool;
 
-/// What the provider says when it is asked with GET, by your key and your reference, in a list that misses nothing.
+/// The result of a look-up by your key and your reference, in a list that cannot miss a charge.
 pub enum Seen {
-    /// Final: one charge that is this payment's, with its amount; or a no, with the reason.
+    /// The id of the one charge that belongs to this payment and has its amount.
     Charged(String),
+    /// The reason of a final decline.
     Declined(String),
     Absent,
-    /// Anything else: no answer, pending, several charges, another amount.
+    /// Any other result, such as no response, a pending charge, several charges or another amount.
     NotCertain(String),
 }
 
-/// Your service's own code. `attempt`: every write says `WHERE status = 'processing' AND attempt = $n`.
+/// Your service's own code. Every write must have `WHERE status = 'processing' AND attempt = $n`.
 pub trait Yours {
     async fn look_up(&self, scope: &str, key: &str) -> Seen;
-    /// Charges with the provider key the record already has; `NotCertain` when there was no answer.
+    /// Charges with the provider key that the record already has. Returns `NotCertain` if there is no response.
     async fn charge(&self, scope: &str, key: &str) -> Seen;
-    /// Payment, record, transitions and outbox in one transaction; false: somebody took the record from us.
+    /// Writes the payment, record, transitions and outbox in one transaction. Returns false if the lease was lost.
     async fn finish(&self, scope: &str, key: &str, attempt: i64, how: &Seen) -> bool;
 }
 
-/// Serves what waits. Run it when `unstuck_resume` is notified, and every few seconds. `me`: this worker's name.
+/// Serves the open retry requests as the worker `me`. Run it when `unstuck_resume` is notified, and every few seconds.
 pub async fn serve(
     db: &PgPool,
     me: &str,
@@ -33,7 +34,7 @@ pub async fn serve(
         .fetch_all(db)
         .await?
     {
-        // The hand back and the lease in one transaction: both or neither.
+        // Claim the request and take the lease in one transaction, so that neither happens alone.
         let mut tx = db.begin().await?;
         let take = sqlx::query_as("SELECT outcome, why FROM unstuck.recoverer_take($1, $2)")
             .bind(id)
@@ -62,8 +63,8 @@ pub async fn serve(
         }
         let mut seen = yours.look_up(&scope, &key).await;
         if matches!(seen, Seen::Absent) {
-            // The hand back is the proof that nothing was charged, and your look-up agrees. Ask right before you send:
-            // whoever slept past the lease or past not_after sends nothing.
+            // The request rests on proof that nothing was charged, and your look-up agrees. Check the time right before
+            // you send, because a worker that was paused past its lease or past not_after must send nothing.
             let in_time = "SELECT count(*) FROM idempotency_keys k, unstuck.recoverer_unfinished() u
                 WHERE u.id = $1 AND k.scope = u.scope AND k.key = u.key AND k.status = 'processing' AND k.attempt = u.attempt + 1
                 AND least(k.locked_until, u.not_after) > clock_timestamp()";
@@ -77,7 +78,7 @@ pub async fn serve(
                 continue;
             }
             seen = yours.charge(&scope, &key).await;
-            // Sent, and no word: leave it open. Your ordinary recovery looks it up when the lease is over.
+            // Without a response, leave the request open. Your ordinary recovery looks it up when the lease has expired.
             if matches!(seen, Seen::NotCertain(_) | Seen::Absent) {
                 continue;
             }
@@ -88,7 +89,7 @@ pub async fn serve(
             close(db, id, me, "finished", "see the payment").await?;
         }
     }
-    // What somebody took and did not end, yourself before a restart included: closed when the record is done.
+    // Close the requests that were claimed earlier, for example before a restart, if their record is done.
     let done = "SELECT u.id, u.worker FROM unstuck.recoverer_unfinished() u JOIN idempotency_keys k USING (scope, key) WHERE k.status = 'done'";
     for (id, worker) in sqlx::query_as::<_, (i64, String)>(done)
         .fetch_all(db)
