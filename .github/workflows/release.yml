@@ -1,4 +1,5 @@
-# Not tried yet: nobody has pushed a tag. Builds the binary for production and the one with the demo, with checksums.
+# Not tried yet: nobody has pushed a tag. Builds the binary for production and the one with the demo, with checksums,
+# and the wheels. They are attached to the GitHub release. Nothing is uploaded to PyPI.
 name: release
 on:
   push: { tags: ['v*'] }
@@ -51,3 +52,32 @@ jobs:
           checksum: sha256
           include: README.md,CHANGELOG.md,LICENSE,LICENSE-APACHE,LICENSE-POSTGRESQL,unstuck.example.toml
           token: ${{ secrets.GITHUB_TOKEN }}
+
+  wheels:
+    needs: release
+    strategy:
+      fail-fast: false
+      matrix:
+        include:
+          - { target: x86_64-unknown-linux-gnu, os: ubuntu-latest, manylinux: '2_28' }
+          - { target: aarch64-unknown-linux-gnu, os: ubuntu-24.04-arm, manylinux: '2_28' }
+          - { target: x86_64-unknown-linux-musl, os: ubuntu-latest, manylinux: musllinux_1_2 }
+          - { target: aarch64-unknown-linux-musl, os: ubuntu-latest, manylinux: musllinux_1_2 }
+          - { target: x86_64-apple-darwin, os: macos-latest, manylinux: auto }
+          - { target: aarch64-apple-darwin, os: macos-latest, manylinux: auto }
+    runs-on: ${{ matrix.os }}
+    steps:
+      - uses: actions/checkout@v4
+      - uses: dtolnay/rust-toolchain@stable
+        with: { targets: '${{ matrix.target }}' }
+      - name: collect the licences of the crates
+        run: mkdir -p target && .ci/licences >target/licences-of-crates.txt
+      # The profile and the features come from pyproject.toml.
+      - uses: PyO3/maturin-action@v1
+        with:
+          target: ${{ matrix.target }}
+          manylinux: ${{ matrix.manylinux }}
+          args: --out target/wheels
+      - name: attach the wheel to the release
+        run: gh release upload "$GITHUB_REF_NAME" target/wheels/*.whl
+        env: { GH_TOKEN: '${{ secrets.GITHUB_TOKEN }}' }
