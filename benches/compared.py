@@ -1,23 +1,15 @@
-#!/usr/bin/env python3
-"""Finishes stuck payments with unstuck and with a plain script. Prints the tables of docs/compared.md.
+"""Finishes stuck payments with unstuck and with a plain script, at a provider that is asked about each one."""
 
-Needs psql and Linux. The provider is a mock on the loopback interface, which this script starts.
-"""
-
-import argparse
 import json
-import re
-import sys
 import threading
 import time
+from collections.abc import Callable
 from datetime import datetime, timedelta, timezone
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
 from urllib.parse import parse_qsl, urlencode, urlsplit
 from urllib.request import ProxyHandler, build_opener
 
-sys.dont_write_bytecode = True
-
-from service import AMOUNT, Service, add_arguments, insert_payments, print_table, psql
+from service import AMOUNT, APPLY, Bench, Figures, Service, insert_payments, recovery_point_schema, require, table
 
 PROVIDER = """
 [providers.acquirer]
@@ -36,14 +28,14 @@ AGE_MINUTES = 30
 class Provider(ThreadingHTTPServer):
     """A provider in the shape of the `generic` adapter, which counts its requests."""
 
-    def __init__(self):
+    def __init__(self) -> None:
         super().__init__(("127.0.0.1", 0), ProviderHandler)
         self.url = f"http://127.0.0.1:{self.server_port}"
-        self.charges = {}
-        self.requests = []
+        self.charges: dict[str, dict[str, object]] = {}
+        self.requests: list[str] = []
         threading.Thread(target=self.serve_forever, daemon=True).start()
 
-    def add_charge(self, number):
+    def add_charge(self, number: int) -> None:
         created_at = datetime.now(timezone.utc) - timedelta(minutes=AGE_MINUTES)
         self.charges[f"ch_{number}"] = {
             "id": f"ch_{number}",
@@ -58,7 +50,9 @@ class Provider(ThreadingHTTPServer):
 
 
 class ProviderHandler(BaseHTTPRequestHandler):
-    def do_GET(self):
+    server: Provider
+
+    def do_GET(self) -> None:
         self.server.requests.append(self.path)
         url = urlsplit(self.path)
         if url.path == "/payments":
@@ -70,7 +64,7 @@ class ProviderHandler(BaseHTTPRequestHandler):
         else:
             self.respond(404, {"error": {"code": "not_found"}})
 
-    def respond(self, status, document):
+    def respond(self, status: int, document: object) -> None:
         body = json.dumps(document).encode()
         self.send_response(status)
         self.send_header("Content-Type", "application/json")
@@ -78,19 +72,19 @@ class ProviderHandler(BaseHTTPRequestHandler):
         self.end_headers()
         self.wfile.write(body)
 
-    def log_message(self, *_):
+    def log_message(self, format: str, *arguments: object) -> None:
         pass
 
 
 class PlainScript:
     """Looks each stuck record up by its key, and marks it as paid if the charge succeeded."""
 
-    def __init__(self, service, provider):
+    def __init__(self, service: Service, provider: Provider) -> None:
         self.service = service
         self.provider = provider
-        self.updates = []
+        self.updates: list[str] = []
 
-    def plan(self):
+    def plan(self) -> None:
         stuck = "SELECT key FROM idempotency_keys WHERE status = 'processing' AND locked_until < now()"
         client = build_opener(ProxyHandler({}))
         for key in self.service.sql(stuck).split():
@@ -106,54 +100,47 @@ class PlainScript:
                     WHERE key = '{key}' AND status = 'processing';
                 """)
 
-    def apply(self):
+    def apply(self) -> None:
         self.service.sql(f"BEGIN; {''.join(self.updates)} COMMIT;")
 
 
 class Unstuck:
     """Runs `unstuck resume --all`, and then applies its plan."""
 
-    def __init__(self, service, _provider):
+    def __init__(self, service: Service, _provider: Provider) -> None:
         self.service = service
-        self.plan_id = None
+        self.plan_id: str | None = None
 
-    def plan(self):
+    def plan(self) -> None:
         result, _ = self.service.run("resume", "--all", "--json")
-        if result.returncode not in (0, 1):
-            sys.exit(f"unstuck could not plan: {result.stdout}{result.stderr}")
+        require(result.returncode in (0, 1), f"unstuck could not plan: {result.stdout}{result.stderr}")
         self.plan_id = json.loads(result.stdout)["plan"]
 
-    def apply(self):
+    def apply(self) -> None:
         if self.plan_id is None:
             return
-        reason = ["--reason", "The provider confirms the charges", "--ticket", "BENCH-1"]
-        result, _ = self.service.run("resume", "--apply", self.plan_id, "--act", *reason)
-        if result.returncode not in (0, 1):
-            sys.exit(f"unstuck could not apply: {result.stdout}{result.stderr}")
+        result, _ = self.service.run("resume", "--apply", self.plan_id, *APPLY)
+        require(result.returncode in (0, 1), f"unstuck could not apply: {result.stdout}{result.stderr}")
 
 
-def install(service):
-    result, _ = service.run("install", "--apply", "--kind", "staging", "--environment", "staging")
-    grant = re.search(r"GRANT (unstuck_operator\w*)", result.stdout)
-    if grant is None:
-        sys.exit(f"unstuck install failed: {result.stdout}{result.stderr}")
-    psql(service.server, f"GRANT {grant[1]} TO {service.name}")
+Tool = type[Unstuck] | type[PlainScript]
+Change = Callable[[Service, Provider], None]
 
 
-def no_change(_service, _provider):
+def no_change(_service: Service, _provider: Provider) -> None:
     pass
 
 
-def change_charge(**fields):
+def change_charge(**fields: object) -> Change:
     return lambda _service, provider: provider.charges[f"ch_{FIRST_STUCK}"].update(fields)
 
 
-def share_order_with_paid_payment(service, provider):
+def share_order_with_paid_payment(service: Service, provider: Provider) -> None:
     service.sql(f"UPDATE payments SET order_id = 'order-1' WHERE id = {FIRST_STUCK}")
     change_charge(order_id="order-1")(service, provider)
 
 
-def take_lease(service, _provider):
+def take_lease(service: Service, _provider: Provider) -> None:
     service.sql(
         "UPDATE idempotency_keys SET locked_until = now() + interval '5 minutes' "
         f"WHERE key = 'k-{FIRST_STUCK}'"
@@ -163,10 +150,10 @@ def take_lease(service, _provider):
 refund = change_charge(status="refunded", refunded_amount=AMOUNT)
 
 # The description, what is changed before the look-up, and what is changed between look-up and write.
-SITUATIONS = [
-    ("The charge succeeded, and nothing else happened.", no_change, no_change),
+SITUATIONS: list[tuple[str, Change, Change]] = [
+    ("The charge succeeded.", no_change, no_change),
     ("The charge is still pending.", change_charge(status="pending"), no_change),
-    ("The charge has another amount than the payment.", change_charge(amount=99), no_change),
+    ("The charge has another amount.", change_charge(amount=99), no_change),
     ("The charge names another order.", change_charge(order_id="order-2"), no_change),
     ("Another payment has already paid the order.", share_order_with_paid_payment, no_change),
     ("The charge is refunded after the look-up.", no_change, refund),
@@ -174,14 +161,16 @@ SITUATIONS = [
 ]
 
 
-def finish(arguments, tool, count, before=no_change, between=no_change):
+def finish(
+    bench: Bench, tool: Tool, count: int, before: Change = no_change, between: Change = no_change
+) -> tuple[int, float, int]:
     """Lets a tool finish `count` stuck payments in a new database.
 
     Returns how many it marked as paid, its seconds and its requests to the provider.
     """
     with Provider() as provider:
         configuration = PROVIDER.format(url=provider.url)
-        with Service(arguments.binary, arguments.server, configuration) as service:
+        with Service(bench, recovery_point_schema(), configuration) as service:
             created_at = f"now() - interval '{AGE_MINUTES} minutes'"
             stuck = range(FIRST_STUCK, FIRST_STUCK + count)
             service.sql(insert_payments(1, PAID, created_at))
@@ -189,7 +178,7 @@ def finish(arguments, tool, count, before=no_change, between=no_change):
             for number in [*range(1, PAID + 1), *stuck]:
                 provider.add_charge(number)
             if tool is Unstuck:
-                install(service)
+                service.install()
             before(service, provider)
             run = tool(service, provider)
             started = time.monotonic()
@@ -203,28 +192,17 @@ def finish(arguments, tool, count, before=no_change, between=no_change):
         return marked, seconds, len(provider.requests)
 
 
-def situation_rows(arguments):
+def measure(bench: Bench) -> Figures:
+    tools: tuple[Tool, Tool] = (Unstuck, PlainScript)
+    situations = []
     for description, before, between in SITUATIONS:
-        marked = [finish(arguments, tool, 1, before, between)[0] for tool in (Unstuck, PlainScript)]
-        yield [description, *("marks it as paid" if n else "leaves it" for n in marked)]
+        outcomes = [finish(bench, tool, 1, before, between)[0] for tool in tools]
+        situations.append([description, *("marks it as paid" if paid else "leaves it" for paid in outcomes)])
 
-
-def speed_rows(arguments):
-    for name, tool in (("`unstuck resume`", Unstuck), ("the script", PlainScript)):
-        marked, seconds, requests = finish(arguments, tool, arguments.payments)
-        yield [name, f"{marked} of {arguments.payments}", f"{seconds:.1f} s", str(requests)]
-
-
-def main():
-    parser = argparse.ArgumentParser(description=__doc__)
-    add_arguments(parser)
-    parser.add_argument("--payments", type=int, default=50, help="how many are finished in the timed run")
-    arguments = parser.parse_args()
-    with Service(arguments.binary, arguments.server) as service:
-        print(service.describe_machine())
-    print_table(["situation", "`unstuck resume`", "the script"], situation_rows(arguments))
-    print_table(["tool", "marked as paid", "time", "requests to the provider"], speed_rows(arguments))
-
-
-if __name__ == "__main__":
-    main()
+    count = 3 if bench.small else 20
+    speed = [f"{count} charges succeeded."]
+    for tool in tools:
+        marked, seconds, requests = finish(bench, tool, count)
+        require(marked == count, f"{tool.__name__} marked {marked} of {count} payments as paid")
+        speed.append(f"{seconds:.1f} s, {requests} requests")
+    return {"compared": table(["situation", "`unstuck resume`", "the script"], [*situations, speed])}

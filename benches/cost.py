@@ -1,10 +1,5 @@
-#!/usr/bin/env python3
-"""Measures what unstuck costs a database and the machine that it runs on. Prints the table of docs/cost.md.
+"""Measures what unstuck costs a database and the machine that it runs on. CPU times are read from /proc."""
 
-Needs psql and Linux. The server must run on this machine, because its CPU time is read from /proc.
-"""
-
-import argparse
 import fcntl
 import os
 import pty
@@ -16,20 +11,23 @@ import subprocess
 import sys
 import termios
 import time
+from collections.abc import Iterator
 from contextlib import contextmanager
 from pathlib import Path
 
-sys.dont_write_bytecode = True
-
-from service import Service, add_arguments, insert_payments, print_table
+from service import Bench, Figures, Service, insert_payments, recovery_point_schema, require, table
 
 STUCK = 500
 PAYMENTS_PER_SECOND = 20
 HISTORY_DAYS = 30
 RUNS = 3
 
+DATABASE_CPU = "database CPU time"
+CONNECTIONS = "connections, at most"
+MEMORY = "console memory, at most"
 
-def fill(service, payments):
+
+def fill(service: Service, payments: int) -> None:
     """Spreads the payments over the last 30 days. The newest are stuck."""
     step = HISTORY_DAYS * 86_400 / payments
     created_at = f"now() - interval '10 minutes' - ({payments} - n) * interval '{step} seconds'"
@@ -37,44 +35,43 @@ def fill(service, payments):
     service.sql("VACUUM ANALYZE")
 
 
-def create_suggested_indexes(service):
+def create_suggested_indexes(service: Service) -> int:
     statements = re.findall(r"CREATE INDEX .*", service.run("doctor")[0].stdout)
-    if not statements:
-        sys.exit("unstuck doctor suggested no index. Use more payments.")
+    require(bool(statements), "unstuck doctor suggested no index")
     # Nothing else writes meanwhile, and a plain build is faster.
     service.sql(";".join(statements).replace(" CONCURRENTLY", "") + "; ANALYZE")
     return len(statements)
 
 
 @contextmanager
-def traffic(service):
+def traffic(service: Service) -> Iterator[None]:
     last = "(SELECT max(id) FROM payments)"
     insert = insert_payments(f"{last} + 1", f"{last} + {PAYMENTS_PER_SECOND}", "now()")
     command = ["psql", "-Xq", service.owner_address]
     writer = subprocess.Popen(command, stdin=subprocess.PIPE, stdout=subprocess.DEVNULL, text=True)
+    assert writer.stdin is not None
     writer.stdin.write(f"{insert} \\watch 1\n")
     writer.stdin.close()
     try:
         yield
-        if writer.poll() is not None:
-            sys.exit("The traffic stopped early.")
+        require(writer.poll() is None, "the traffic stopped early")
     finally:
         writer.terminate()
         writer.wait()
 
 
-def cpu_seconds(pid):
+def cpu_seconds(pid: int | str) -> float:
     """The CPU time of a process and all its threads."""
     fields = Path(f"/proc/{pid}/stat").read_text().rpartition(")")[2].split()
     user, system = int(fields[11]), int(fields[12])
     return (user + system) / os.sysconf("SC_CLK_TCK")
 
 
-def peak_memory_mib(pid):
-    return int(re.search(r"VmHWM:\s*(\d+)", Path(f"/proc/{pid}/status").read_text())[1]) / 1024
+def peak_memory_mib(pid: int) -> float:
+    return int(re.findall(r"VmHWM:\s*(\d+)", Path(f"/proc/{pid}/status").read_text())[0]) / 1024
 
 
-def backend_cpu_seconds(service):
+def backend_cpu_seconds(service: Service) -> dict[str, float]:
     """The CPU time of each server process that serves the console's user, by process id."""
     title = f"{service.name} {service.name} ".encode()
     seconds = {}
@@ -88,13 +85,13 @@ def backend_cpu_seconds(service):
     return seconds
 
 
-def measure_console(service, seconds):
+def measure_console(service: Service, seconds: int) -> dict[str, str]:
     """Leaves a new console open for `seconds`, without pressing a key."""
     terminal, device = pty.openpty()
     fcntl.ioctl(device, termios.TIOCSWINSZ, struct.pack("4H", 32, 120, 0, 0))
     started = time.monotonic()
     console = subprocess.Popen(
-        [service.binary],
+        [service.bench.binary],
         cwd=service.folder.name,
         env=service.variables,
         stdin=device,
@@ -105,13 +102,12 @@ def measure_console(service, seconds):
     )
     output = b""
     first_count = None
-    backends = {}
+    backends: dict[str, float] = {}
     connections = 0
     next_sample = started
     try:
         while (now := time.monotonic()) < started + seconds:
-            if console.poll() is not None:
-                sys.exit(f"The console ended early: {output[-500:]!r}")
+            require(console.poll() is None, f"the console ended early: {output[-500:]!r}")
             if now >= next_sample:
                 sample = backend_cpu_seconds(service)
                 backends.update(sample)
@@ -121,13 +117,12 @@ def measure_console(service, seconds):
                 output += os.read(terminal, 65_536)
                 if first_count is None and shows_stuck_count(output):
                     first_count = time.monotonic() - started
-        if not backends:
-            sys.exit("No server process was found. The server must run on this machine.")
+        require(bool(backends), "no server process of the console was found")
         return {
-            f"database CPU time in the first {seconds} s": f"{sum(backends.values()):.1f} s",
-            "connections, at most": str(connections),
-            f"console CPU time in the first {seconds} s": f"{cpu_seconds(console.pid):.2f} s",
-            "console memory, at most": f"{peak_memory_mib(console.pid):.0f} MiB",
+            DATABASE_CPU: f"{sum(backends.values()):.1f} s",
+            CONNECTIONS: str(connections),
+            "console CPU time": f"{cpu_seconds(console.pid):.2f} s",
+            MEMORY: f"{peak_memory_mib(console.pid):.0f} MiB",
             "from start to the count of stuck payments": (
                 "not shown" if first_count is None else f"{first_count:.2f} s"
             ),
@@ -139,12 +134,12 @@ def measure_console(service, seconds):
         os.close(device)
 
 
-def shows_stuck_count(output):
+def shows_stuck_count(output: bytes) -> bool:
     text = re.sub(rb"\x1b\[[0-9;?]*[A-Za-z]", b" ", output)
     return re.search(rb"\b%d +PAYMENTS +STUCK" % STUCK, text) is not None
 
 
-def time_command(service, arguments, expected):
+def time_command(service: Service, arguments: list[str], expected: str) -> str:
     """The median time of a command. A run that does not print `expected` is reported instead."""
     times = []
     for _ in range(RUNS):
@@ -156,7 +151,7 @@ def time_command(service, arguments, expected):
     return f"{statistics.median(times):.2f} s"
 
 
-def measure(service, seconds):
+def measure_under_traffic(service: Service, seconds: int) -> dict[str, str]:
     with traffic(service):
         figures = measure_console(service, seconds)
         figures["`unstuck check`"] = time_command(service, ["check"], f"stuck={STUCK}")
@@ -164,23 +159,22 @@ def measure(service, seconds):
     return figures
 
 
-def main():
-    parser = argparse.ArgumentParser(description=__doc__)
-    add_arguments(parser)
-    parser.add_argument("--payments", type=int, default=1_000_000)
-    parser.add_argument("--seconds", type=int, default=60, help="how long each console stays open")
-    arguments = parser.parse_args()
-    with Service(arguments.binary, arguments.server) as service:
-        print(f"{service.describe_machine()}; {arguments.payments:,} payments", flush=True)
-        fill(service, arguments.payments)
-        without_indexes = measure(service, arguments.seconds)
+def measure(bench: Bench) -> Figures:
+    payments, seconds = (100_000, 4) if bench.small else (1_000_000, 30)
+    with Service(bench, recovery_point_schema()) as service:
+        fill(service, payments)
+        plain = measure_under_traffic(service, seconds)
         count = create_suggested_indexes(service)
-        with_indexes = measure(service, arguments.seconds)
-    print_table(
-        ["measurement", f"with the {count} indexes that `doctor` suggests", "with primary keys only"],
-        [[name, with_indexes[name], without_indexes[name]] for name in with_indexes],
+        indexed = measure_under_traffic(service, seconds)
+    setting = (
+        f"Of {payments:,} payments with idempotency records, {STUCK} are stuck, and {PAYMENTS_PER_SECOND} more "
+        f"arrive each second. A console without a provider is open for {seconds} s."
     )
-
-
-if __name__ == "__main__":
-    main()
+    header = ["measurement", f"with the {count} indexes that `doctor` suggests", "with primary keys only"]
+    rows = [[name, indexed[name], plain[name]] for name in indexed]
+    return {
+        "cost": f"{setting}\n\n{table(header, rows)}",
+        "cost-headline": f"On {payments:,} payments with the suggested indexes, a console uses "
+        f"{indexed[CONNECTIONS]} connections, {indexed[MEMORY]} of memory, and {indexed[DATABASE_CPU]} of "
+        f"database CPU time\nin its first {seconds} seconds.",
+    }

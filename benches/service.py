@@ -1,16 +1,23 @@
-"""The payment service that the benchmarks run on: the two tables of examples/c_recovery_point."""
+"""What the benchmarks share: a database with a configuration, and the tables of examples/c_recovery_point."""
 
-import os
-import platform
+import json
 import re
 import subprocess
-import sys
 import tempfile
 import time
+from collections.abc import Iterable, Sequence
+from dataclasses import dataclass
 from pathlib import Path
+from typing import Any
 from urllib.parse import urlsplit
 
-EXAMPLE = Path(__file__).parent.parent / "examples/c_recovery_point/unstuck.toml"
+# Markdown, by the name of the markers between which it stands in the manual or the README.
+Figures = dict[str, str]
+
+ROOT = Path(__file__).resolve().parent.parent
+EXAMPLE = ROOT / "examples/c_recovery_point/unstuck.toml"
+KEY = "rk_test_benchmark"
+APPLY = ("--act", "--reason", "The provider confirms the charges", "--ticket", "BENCH-1")
 
 TABLES = """
 CREATE TABLE idempotency_keys (
@@ -39,7 +46,25 @@ retry_window = "15m"
 AMOUNT = 1250
 
 
-def insert_payments(first, last, created_at, stuck="false"):
+@dataclass(frozen=True)
+class Bench:
+    binary: str
+    server: str  # The superuser's address on a temporary server.
+    small: bool
+
+
+@dataclass(frozen=True)
+class Schema:
+    tables: str
+    configuration: str
+
+
+def recovery_point_schema() -> Schema:
+    example = EXAMPLE.read_text()
+    return Schema(TABLES, ENVIRONMENT + example[example.index("[schemas.") :])
+
+
+def insert_payments(first: int | str, last: int | str, created_at: str, stuck: str = "false") -> str:
     """Returns SQL that inserts the payments numbered `first` to `last`, with their records.
 
     All arguments are SQL expressions. `created_at` and `stuck` may use the payment's number `n`.
@@ -68,42 +93,43 @@ def insert_payments(first, last, created_at, stuck="false"):
     """
 
 
-def psql(address, sql):
+def require(condition: bool, problem: str) -> None:
+    """Ends a benchmark whose work went wrong, because its time would mean nothing."""
+    if not condition:
+        raise RuntimeError(problem[:2000])
+
+
+def psql(address: str, sql: str) -> str:
     command = ["psql", "-XqAt", "-v", "ON_ERROR_STOP=1", address]
     result = subprocess.run(command, input=sql, text=True, capture_output=True)
-    if result.returncode != 0:
-        sys.exit(f"psql failed: {result.stderr}")
+    require(result.returncode == 0, f"psql failed: {result.stderr}")
     return result.stdout.strip()
 
 
-def add_arguments(parser):
-    parser.add_argument("binary", type=Path, help="the unstuck binary to measure")
-    parser.add_argument(
-        "server",
-        help="a superuser's postgres:// address on a temporary server with trust authentication",
-    )
-
-
 class Service:
-    """A new database, a database user that may read it, and a configuration. All are removed on exit."""
+    """A new database, a database user that may read it, and a configuration. All are removed on exit.
 
-    def __init__(self, binary, server, extra_configuration=""):
-        self.binary = str(binary.resolve())
-        self.server = server
-        self.name = f"unstuck_bench_{os.getpid()}"
-        parts = urlsplit(server)._replace(path=f"/{self.name}")
-        host = parts.netloc.rpartition("@")[2]
-        self.owner_address = parts.geturl()
-        self.user_address = parts._replace(netloc=f"{self.name}@{host}").geturl()
-        example = EXAMPLE.read_text()
-        mapping = example[example.index("[schemas.") :]
-        self.configuration = ENVIRONMENT + extra_configuration + mapping
+    With `port`, unstuck connects through that port instead of the server's own.
+    """
 
-    def __enter__(self):
+    name = "unstuck_bench"
+
+    def __init__(self, bench: Bench, schema: Schema, providers: str = "", port: int | None = None) -> None:
+        self.bench = bench
+        self.schema = schema
+        self.providers = providers
+        self.owner_address = self.address("postgres")
+        self.user_address = self.address(self.name, port)
+
+    def address(self, user: str, port: int | None = None) -> str:
+        port = port or urlsplit(self.bench.server).port
+        return f"postgres://{user}@127.0.0.1:{port}/{self.name}?sslmode=disable"
+
+    def __enter__(self) -> "Service":
         self.folder = tempfile.TemporaryDirectory()
-        Path(self.folder.name, "unstuck.toml").write_text(self.configuration)
-        psql(self.server, f"CREATE DATABASE {self.name}; CREATE ROLE {self.name} LOGIN;")
-        self.sql(f"{TABLES} GRANT SELECT ON idempotency_keys, payments TO {self.name};")
+        Path(self.folder.name, "unstuck.toml").write_text(self.schema.configuration + self.providers)
+        psql(self.bench.server, f"CREATE DATABASE {self.name}; CREATE ROLE {self.name} LOGIN;")
+        self.sql(f"{self.schema.tables} GRANT SELECT ON ALL TABLES IN SCHEMA public TO {self.name};")
         self.variables = {
             "HOME": self.folder.name,
             "LANG": "C.UTF-8",
@@ -111,22 +137,22 @@ class Service:
             "UNSTUCK_DATABASE_URL": self.user_address,
             "UNSTUCK_INSTALL_DATABASE_URL": self.owner_address,
             "UNSTUCK_OPERATOR": "benchmark",
-            "UNSTUCK_PROVIDER_KEY": "benchmark",
+            "UNSTUCK_PROVIDER_KEY": KEY,
         }
         return self
 
-    def __exit__(self, *_):
-        psql(self.server, f"DROP DATABASE {self.name} WITH (FORCE); DROP ROLE {self.name};")
+    def __exit__(self, *_: object) -> None:
+        psql(self.bench.server, f"DROP DATABASE {self.name} WITH (FORCE); DROP ROLE {self.name};")
         self.folder.cleanup()
 
-    def sql(self, sql):
+    def sql(self, sql: str) -> str:
         return psql(self.owner_address, sql)
 
-    def run(self, *arguments):
+    def run(self, *arguments: str) -> tuple["subprocess.CompletedProcess[str]", float]:
         """Runs unstuck, and returns the finished process and the seconds that it took."""
         started = time.monotonic()
         result = subprocess.run(
-            [self.binary, *arguments],
+            [self.bench.binary, *arguments],
             cwd=self.folder.name,
             env=self.variables,
             stdin=subprocess.DEVNULL,
@@ -135,17 +161,24 @@ class Service:
         )
         return result, time.monotonic() - started
 
-    def describe_machine(self):
-        version = self.run("--version")[0].stdout.strip()
-        processor = re.search(r"model name\s*: (.*)", Path("/proc/cpuinfo").read_text())
-        return (
-            f"{version}, PostgreSQL {self.sql('SHOW server_version').split()[0]}, "
-            f"{os.cpu_count()} cores of {processor[1] if processor else platform.machine()}, "
-            f"load average {os.getloadavg()[0]:.1f}"
-        )
+    def run_json(self, *arguments: str) -> Any:
+        result, _ = self.run(*arguments, "--json")
+        require(result.stdout.startswith("{"), f"unstuck {arguments[0]} failed: {result.stdout}{result.stderr}")
+        return json.loads(result.stdout)
+
+    def install(self) -> None:
+        """Installs schema unstuck, and makes the database user an operator."""
+        result, _ = self.run("install", "--apply", "--kind", "staging", "--environment", "staging")
+        roles = re.findall(r"GRANT (unstuck_operator\w*)", result.stdout)
+        require(bool(roles), f"unstuck install failed: {result.stdout}{result.stderr}")
+        self.sql(f"GRANT {roles[0]} TO {self.name}")
+
+    def forget_state(self) -> None:
+        """Makes the next command start without the state that earlier ones saved."""
+        self.variables["HOME"] = tempfile.mkdtemp(dir=self.folder.name)
 
 
-def print_table(header, rows):
-    print(f"\n| {' | '.join(header)} |\n|{'---|' * len(header)}")
-    for row in rows:
-        print(f"| {' | '.join(row)} |", flush=True)
+def table(header: Sequence[str], rows: Iterable[Sequence[str]]) -> str:
+    lines = [f"| {' | '.join(cells)} |" for cells in (header, *rows)]
+    lines.insert(1, "|" + "---|" * len(header))
+    return "\n".join(lines)

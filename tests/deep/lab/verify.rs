@@ -1,4 +1,4 @@
-//! Every cell of the table in docs/measured.md is reproduced, and a wrong expectation is detected.
+//! Every result of `unstuck lab verify` is reproduced, and a wrong expectation is detected.
 
 use std::net::TcpListener;
 
