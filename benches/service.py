@@ -16,7 +16,8 @@ Figures = dict[str, str]
 
 ROOT = Path(__file__).resolve().parent.parent
 EXAMPLE = ROOT / "examples/c_recovery_point/unstuck.toml"
-KEY = "rk_test_benchmark"
+# Only the mocks see this key. With a test key, unstuck would keep to the lower rate limit of Stripe's test mode.
+KEY = "rk_live_benchmark"
 APPLY = ("--act", "--reason", "The provider confirms the charges", "--ticket", "BENCH-1")
 
 TABLES = """

@@ -39,7 +39,7 @@ class Sales:
             "amount": AMOUNT,
             "currency": "eur",
             "created": self.created(number),
-            "livemode": False,
+            "livemode": True,
             "metadata": {"payment_id": f"payment-{number}", "order_id": f"order-{number}"},
         }
 
@@ -73,7 +73,7 @@ class Sales:
             "id": f"evt_{number}",
             "type": "payment_intent.succeeded",
             "created": self.created(number),
-            "livemode": False,
+            "livemode": True,
             "pending_webhooks": 0,
             "data": {"object": self.intent(number)},
         }
