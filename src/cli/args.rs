@@ -183,9 +183,9 @@ pub struct InstallArgs {
     #[arg(long)]
     pub print: bool,
     /// Run the script in one transaction, and store the environment's name in the database
-    #[arg(long, requires = "kind")]
+    #[arg(long)]
     pub apply: bool,
-    /// The kind of environment that this database belongs to
+    /// The kind of environment that this database belongs to; needed only the first time
     #[arg(long, value_name = "KIND")]
     pub kind: Option<KindArg>,
     /// Accepted for compatibility with version 0.1; only one value is allowed

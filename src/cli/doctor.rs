@@ -18,6 +18,7 @@ use mapping::own_rules::Replacement;
 use pgconnect::Variable;
 use rehearsal::summary::Standing;
 use store::postgres::PgStore;
+use store::record_checks::RecordProblems;
 
 /// The result of one check.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
@@ -228,6 +229,8 @@ async fn database(store: &PgStore, settings: &Settings) -> Vec<Finding> {
         findings.push(database::installed(store.differences().await));
     }
     findings.extend(database::mapping(store.mapping_problems().await));
+    let records = store.record_problems().await;
+    findings.extend(database::mapping(records.map(RecordProblems::all)));
     let unanswered = |why: String| {
         Finding::not_known(
             why,

@@ -109,6 +109,15 @@ pub async fn run(
     for table in &session.server.unmapped_key_stores {
         out.line(&key_store_warning(table));
     }
+    if let Ok(mut problems) = session.store.record_problems().await {
+        // The rehearsal has reported the link already.
+        problems
+            .broken_link
+            .take_if(|_| !draft.providers.is_empty());
+        for problem in problems.all() {
+            out.line(&format!("Warning about the {}", problem.sentences()));
+        }
+    }
     let merged = draft.text(finish)?;
     if args.print {
         out.block(&merged.text);
@@ -257,13 +266,21 @@ async fn choose_finish(
     draft: &Draft<'_>,
     finish: &Finish,
     look_ups: &LookUps,
-    answers: Option<&mut Answers<'_>>,
+    mut answers: Option<&mut Answers<'_>>,
     out: &mut Out<'_>,
 ) -> Result<(Option<String>, Report), Failure> {
     let can_write = !draft.providers.is_empty() && draft.mapping().is_writable();
-    let nothing = Finish::default();
-    let proven =
-        search::prove_finish(draft, if can_write { finish } else { &nothing }, look_ups).await?;
+    let mut finish = if can_write {
+        finish.clone()
+    } else {
+        Finish::default()
+    };
+    let kept = answers
+        .as_deref_mut()
+        .map(|answers| ask::unknown_values(&mut finish, answers, out))
+        .unwrap_or_default();
+    let finish = &finish;
+    let proven = search::prove_finish(draft, finish, &kept, look_ups).await?;
     show_rehearsal(draft, &proven.report, out)?;
     if let Some(mut left_out) = proven.left_out {
         left_out.differences.retain(|one| one.step.is_some());
@@ -273,14 +290,16 @@ async fn choose_finish(
             out.line("");
         }
     }
-    for step in Step::ALL.into_iter().filter(|_| can_write) {
+    for step in Step::ALL {
         let unknown = finish.step(step).unknown_columns();
         if finish.step(step).has_example && !unknown.is_empty() {
             out.line(&format!(
-                "[finish.{}] stays off, because no rule was found for what your service writes to {}.",
+                "[finish.{}] stays off, because no rule was found for what your service writes to {}. \
+                 Run unstuck init without --yes to supply that. The other values were learned:",
                 step.as_str(),
                 unknown.join(", ")
             ));
+            out.block(&commented::step_section(&draft.schema, finish, step));
         }
     }
     if proven.steps.is_empty() {

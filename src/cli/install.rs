@@ -12,7 +12,7 @@ use super::rehearse::last_result::LastResult;
 use config::ConfigInputs;
 use config::settings::Overrides;
 use config::settings::Settings;
-use mapping::{Mapping, built_in};
+use mapping::built_in;
 use monitor::store_error::StoreError;
 use payments::environment::{Environment, EnvironmentKind};
 use pgconnect::{Address, AddressError, Variable};
@@ -31,6 +31,12 @@ pub enum InstallError {
          dashes, because operators type the name to confirm actions."
     )]
     NoName,
+    /// The text is the flags to add.
+    #[error(
+        "No installation of this environment was found, so the command has to name it. Check that \
+         {INSTALL_URL} is the owner's address of the right database, and run unstuck install --apply {0}"
+    )]
+    NoKind(String),
     #[error(
         "The environment variable {INSTALL_URL} is not set. Set it to an address that \
          connects as the database's owner. The console's role cannot install the schema, and \
@@ -53,11 +59,8 @@ pub async fn run(
     out: &mut Out<'_>,
 ) -> CommandResult {
     let settings = settings(common, variable)?;
-    let mapping = settings
-        .as_ref()
-        .and_then(|settings| settings.mapping.as_ref());
     let done = if args.apply {
-        apply(args, common, mapping, variable, out).await
+        apply(args, common, settings.as_ref(), variable, out).await
     } else {
         print(args, common, settings.as_ref(), variable, out).await
     };
@@ -66,9 +69,10 @@ pub async fn run(
             error,
             InstallError::NotInstalled(
                 StoreError::Unreachable { .. } | StoreError::TimedOut { .. }
-            ) | InstallError::NoScript(
-                StoreError::Unreachable { .. } | StoreError::TimedOut { .. }
-            )
+            ) | InstallError::NoKind(_)
+                | InstallError::NoScript(
+                    StoreError::Unreachable { .. } | StoreError::TimedOut { .. }
+                )
         );
         if away {
             Failure::not_known(error.to_string())
@@ -177,27 +181,17 @@ async fn print(
 async fn apply(
     args: &InstallArgs,
     common: &Common,
-    mapping: Option<&Mapping>,
+    settings: Option<&Settings>,
     variable: Variable<'_>,
     out: &mut Out<'_>,
 ) -> Result<(), InstallError> {
-    let name = named(common.environment.as_ref())?;
-    let kind = args
-        .kind
-        .map(EnvironmentKind::from)
-        .ok_or(InstallError::NoName)?;
+    let environment = environment(args, common, settings, variable).await?;
+    let Environment { name, kind } = &environment;
+    let mapping = settings.and_then(|settings| settings.mapping.as_ref());
     let options = owner(variable)?;
     let script = install::script(mapping, &options).await?;
     let suffix = install::roles(&options).await?;
-    install::apply(
-        &options,
-        &script.with_roles(&suffix),
-        &Environment {
-            name: name.to_owned(),
-            kind,
-        },
-    )
-    .await?;
+    install::apply(&options, &script.with_roles(&suffix), &environment).await?;
     warn(&script, out);
     out.line(&format!(
         "Done. Schema unstuck is installed, and this database is {name} ({}).",
@@ -214,6 +208,37 @@ async fn apply(
          unstuck doctor."
     ));
     Ok(())
+}
+
+/// Returns the environment of the flags. Without `--kind` it is the one that the database already
+/// has, and never the configuration's, which would relabel a database that was reached by mistake.
+async fn environment(
+    args: &InstallArgs,
+    common: &Common,
+    settings: Option<&Settings>,
+    variable: Variable<'_>,
+) -> Result<Environment, InstallError> {
+    if let Some(kind) = args.kind {
+        return Ok(Environment {
+            name: named(common.environment.as_ref())?.to_owned(),
+            kind: kind.into(),
+        });
+    }
+    let configured = settings.and_then(|settings| settings.environment.as_ref());
+    let expected = common.environment.as_ref();
+    let expected = expected.or(configured.map(|own| &own.name));
+    let stored = match owner(variable) {
+        Ok(options) => install::stored_environment(&options).await,
+        Err(InstallError::NoAddress) => None,
+        Err(error) => return Err(error),
+    };
+    let stored = stored.filter(|stored| expected.is_none_or(|name| *name == stored.name));
+    stored.ok_or_else(|| {
+        InstallError::NoKind(configured.map_or_else(
+            || "--environment NAME --kind KIND".to_owned(),
+            |own| format!("--environment {} --kind {}", own.name, own.kind.as_str()),
+        ))
+    })
 }
 
 /// Validates the environment's name, which operators type in confirmation phrases.

@@ -17,7 +17,7 @@ use engine::rehearse::Rehearsal;
 use engine::session::Session;
 use monitor::store_error::StoreError;
 use pgconnect::Variable;
-use rehearsal::report::{Report, payments};
+use rehearsal::report::{LINK, Report, payments};
 use rehearsal::summary::Summary;
 
 #[derive(Debug, Clone, PartialEq, Eq, Args)]
@@ -160,13 +160,14 @@ pub fn print_differences(report: &Report, out: &mut Out<'_>) {
             (Some(column), Some(step)) => {
                 format!("[finish.{}] {}.{column}", step.as_str(), difference.table)
             }
+            (Some(LINK), None) => "The link to the records".to_owned(),
             _ => "The look-up".to_owned(),
         };
         out.line("");
-        out.line(&format!(
-            "{subject} differs for {}.",
-            payments(difference.payments)
-        ));
+        out.line(&match difference.payments {
+            0 => format!("{subject} does not work."),
+            count => format!("{subject} differs for {}.", payments(count)),
+        });
         out.line(&format!("  {}", difference.detail));
         out.line(&format!("  fix: {}", difference.fix));
     }

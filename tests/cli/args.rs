@@ -34,7 +34,6 @@ fn install_wants_to_be_told_which() {
     for bad in [
         vec!["install"],
         vec!["install", "--print", "--apply", "--kind", "demo"],
-        vec!["install", "--apply"],
         vec!["install", "--apply", "--kind", "prod"],
     ] {
         let all = std::iter::once("unstuck").chain(bad.iter().copied());

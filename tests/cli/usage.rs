@@ -17,7 +17,6 @@ fn a_usage_error_is_3_everywhere_because_2_pages_somebody() {
         vec!["--poll", "0"],
         vec!["--poll", "soon"],
         vec!["install"],
-        vec!["install", "--apply", "--environment", "prod"],
         vec!["demo", "no-such-incident"],
         vec!["--theme", "pink", "doctor"],
         vec!["--log", "/nowhere/at/all.log", "check"],

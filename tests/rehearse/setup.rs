@@ -155,3 +155,79 @@ async fn a_login_that_could_read_before_the_install_still_can() {
     assert_eq!(answer["verdict"], "paid_not_recorded", "{ran:?}");
     assert_eq!(rehearse(&place).0, 0);
 }
+
+const PREFIXED: &str = "UPDATE idempotency_records SET key = 'POST:/payments:' || key";
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn init_learns_the_prefix_of_the_stored_keys_and_warns_about_expired_ones() {
+    let shop = Shop::start(PREFIXED).await;
+    shop.configure("");
+    let ran = shop.place.run(&["init", "--yes"]);
+    assert_has_lines(
+        &configuration(&shop.place),
+        r#"record = { key = { sql = "'POST:/payments:' || idempotency_key" } }"#,
+    );
+    assert!(ran.output.contains("have expired (2 of"), "{ran:?}");
+    let (_, report) = rehearse(&shop.place);
+    assert!(!super::columns(&report).contains(&"record"), "{report}");
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_link_that_matches_no_row_is_named_with_its_line() {
+    let shop = Shop::start(PREFIXED).await;
+    shop.configure(MAPPING);
+    let text = configuration(&shop.place);
+    let line = text.lines().position(|line| line.starts_with("record ="));
+    let place = format!("unstuck.toml:{}", line.unwrap() + 1);
+    for command in [&["rehearse"][..], &["doctor"], &["init", "--yes"]] {
+        let ran = shop.place.run(command);
+        assert!(ran.output.contains(&place), "{command:?}: {ran:?}");
+    }
+    assert_ne!(rehearse(&shop.place).0, 0);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_person_is_asked_for_the_one_value_that_no_rule_gives() {
+    let hashes = "ALTER TABLE idempotency_records ADD fingerprint text NOT NULL DEFAULT '';
+        UPDATE idempotency_records SET fingerprint = md5(key) WHERE status = 'completed'";
+    let shop = Shop::start(hashes).await;
+    shop.configure("");
+    let ran = shop.place.run(&["init", "--yes"]);
+    assert!(ran.output.contains("response_code = 201"), "{ran:?}");
+
+    shop.configure("");
+    init_with_answers(&shop.place, &["keep", "yes", ""]);
+    let (code, report) = rehearse(&shop.place);
+    assert_eq!(code, 1, "{report}");
+    assert!(
+        super::columns(&report)
+            .iter()
+            .all(|one| *one == "fingerprint")
+    );
+
+    shop.configure("");
+    let sql = r#"{ sql = "md5({key})" }"#;
+    let ran = init_with_answers(&shop.place, &["{now+7d}", sql, sql, "yes", ""]);
+    assert!(
+        ran.output.contains("To compute a value, write SQL"),
+        "{ran:?}"
+    );
+    let (code, report) = rehearse(&shop.place);
+    assert_eq!(
+        (code, &report["steps"]["adopt"]["rows_compared"]),
+        (0, &6.into()),
+        "{report}"
+    );
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn a_currency_in_lower_case_stays_so_in_the_response() {
+    let lower = "UPDATE payments SET currency = 'eur';
+        UPDATE idempotency_records SET response_headers = response_headers || '{\"currency\": \"eur\"}' WHERE status = 'completed'";
+    let shop = Shop::start(lower).await;
+    shop.configure("");
+    let ran = shop.place.run(&["init", "--yes", "--finish"]);
+    let text = configuration(&shop.place);
+    assert_eq!(ran.code, 0, "{ran:?}");
+    assert!(text.contains("currency = \"{currency_lower}\""), "{text}");
+}

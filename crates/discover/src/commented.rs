@@ -18,6 +18,11 @@ const FINISH: &str = "\
 ## To turn it on, run `unstuck init` again, or remove one # from each line and check it with `unstuck rehearse`.
 ";
 
+/// The forms that a value of `[finish]` can have.
+pub const VALUE_FORMS: &str = "\
+A value is a constant, or a text with {ref}, {payment}, {order}, {key}, {amount}, {currency}, {now}, {uuid}, {null},
+{record.COLUMN} or {payment.COLUMN}. Anything else is SQL, such as { sql = \"{now} + interval '7 days'\" }.";
+
 const LATE_WORKER: &str = "\
 ## Turn on one of the next two lines: the first if a worker's last write checks the status and rolls back, hits a unique
 ## index or is SERIALIZABLE; otherwise the second, with the time after its lease by which a worker is certainly gone.
@@ -65,6 +70,7 @@ pub fn finish_block(schema: &str, proposal: &Proposal, finish: &Finish) -> Strin
         .map(|(name, step)| format!("#\n# {heading}.{name}]\n{}", step_lines(proposal, step)))
         .concat();
     let mut block = FINISH.to_owned();
+    block.extend(VALUE_FORMS.lines().flat_map(|line| ["## ", line, "\n"]));
     if steps.contains(FILL_IN) {
         block.extend([
             "## Replace each ",
@@ -151,6 +157,13 @@ pub fn finish_sections(
         );
     }
     lines.join("\n") + "\n"
+}
+
+/// The lines of one step as they would be turned on.
+pub fn step_section(schema: &str, finish: &Finish, step: Step) -> String {
+    let sections = finish_sections(schema, finish, &[step], &LateWorker::Guarded);
+    let own = sections.split_once("\n\n").map(|(_, own)| own);
+    own.unwrap_or_default().to_owned()
 }
 
 fn inline_table<'j>(fields: impl Iterator<Item = (&'j String, &'j Json)>) -> InlineTable {

@@ -36,8 +36,9 @@ const MOST_RELATED: usize = 500;
 type Mapped<'a> = (&'a Table, &'a Relation);
 
 impl Inspector<'_> {
-    /// Looks for the link in finished records, unless the catalogue has already shown one.
+    /// Looks for the link in finished records, unless the catalogue has shown one that the rows bear out.
     pub(super) async fn find_link_in_rows(&self, found: &mut Discovery) {
+        let does_match = self.check_key_link(found).await;
         let Some((mut records, mut payments)) = found.proposal.sides(&found.tables) else {
             return;
         };
@@ -45,7 +46,7 @@ impl Inspector<'_> {
             let by_name = |role| entry.part(role).is_some();
             entry.certainty == Certainty::Sure || by_name("key") || by_name("id")
         });
-        if is_settled {
+        if is_settled && does_match {
             return;
         }
         let finished = self.rows_in_states(mapped(&records), &["done"]).await;

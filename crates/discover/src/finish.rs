@@ -50,6 +50,13 @@ impl Finish {
             history::Step::Fail => &self.fail,
         }
     }
+
+    pub fn step_mut(&mut self, step: history::Step) -> &mut FinishStep {
+        match step {
+            history::Step::Adopt => &mut self.adopt,
+            history::Step::Fail => &mut self.fail,
+        }
+    }
 }
 
 impl FinishStep {
@@ -65,6 +72,23 @@ impl FinishStep {
             .assignments()
             .filter(|(_, value)| value.to_string().contains(FILL_IN));
         unknown.map(|(column, _)| column.as_str()).collect()
+    }
+
+    /// Gives a column that [`Self::unknown_columns`] names its value, or with `None` leaves it as it is.
+    pub fn supply(&mut self, column: &str, value: Option<&Value>) {
+        for row in [
+            &mut self.record,
+            &mut self.payment,
+            &mut self.order,
+            &mut self.event,
+        ] {
+            row.retain_mut(|(name, own)| {
+                if name != column || !own.to_string().contains(FILL_IN) {
+                    return true;
+                }
+                value.inspect(|value| own.clone_from(value)).is_some()
+            });
+        }
     }
 
     /// Whether it has an example and a value for every column.

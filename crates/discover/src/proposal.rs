@@ -11,6 +11,9 @@ pub(super) const UNFINISHED: &[&str] = &["created", "open", "unknown"];
 /// The lease that is written unless a person names one. One that is too long only delays a resume.
 pub const ASSUMED_LEASE: &str = "15m";
 
+/// The entry of the payments whose SQL stands for the column of `record.key`, where the two keys are not equal.
+pub const KEY_EXPRESSION: &str = "record.key";
+
 /// The roles whose values are status words or settings, and not the names of columns.
 const NOT_COLUMNS: &[&str] = &[
     "created",
@@ -137,10 +140,10 @@ impl Proposal {
 
     /// Removes the link, and the role of the records that was guessed for its sake.
     pub fn remove_link(&mut self) {
-        let link = self
-            .payments
-            .as_mut()
-            .and_then(|payments| payments.remove("record"));
+        let link = self.payments.as_mut().and_then(|payments| {
+            payments.remove(KEY_EXPRESSION);
+            payments.remove("record")
+        });
         if let Some((link, records)) = link.zip(self.records.as_mut()) {
             for role in ["id", "payment_id"] {
                 if link.part(role).is_some() {

@@ -307,7 +307,15 @@ fn table(name: &str, relation: &Relation, proposal: &Proposal) -> (Table, Vec<St
         if entry.certainty == Certainty::Unsure {
             unsure.push(format!("{name}.{}", entry.role));
         }
-        table.insert(entry.role, Item::Value(written(entry.role, &entry.source)));
+        let mut text = written(entry.role, &entry.source);
+        if let ("record", Some(parts), Some(key)) = (
+            entry.role,
+            text.as_inline_table_mut(),
+            relation.get(crate::KEY_EXPRESSION),
+        ) {
+            parts.insert("key", written(key.role, &key.source));
+        }
+        table.insert(entry.role, Item::Value(text));
     }
     (table, unsure)
 }

@@ -90,6 +90,8 @@ pub struct History {
     pub operations: Vec<Operation>,
     pub tables: BTreeMap<Part, MappedTable>,
     pub crash: Crash,
+    /// The problem and its fix, if no paid payment finds its record.
+    pub broken_link: Option<(String, String)>,
     /// A sentence for each part of the history that could not be read.
     pub gaps: Vec<String>,
 }

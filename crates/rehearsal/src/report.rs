@@ -11,6 +11,9 @@ use serde::Serialize;
 use crate::history::{History, Operation, Outcome, Step};
 use crate::look_up::{LookUpResult, Obstacle, Problem, Verdict};
 
+/// The `column` of the difference about a link that matches no row.
+pub const LINK: &str = "record";
+
 /// One way in which a resume would differ from the service.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize)]
 pub struct Difference {
@@ -54,6 +57,22 @@ impl Report {
         count.is_some_and(|count| count.rows_compared > 0 && count.agreed == count.tried)
     }
 
+    /// Like [`Self::proves`], if a person has accepted that these columns keep their old values.
+    pub fn proves_except(&self, step: Step, columns: &[String]) -> bool {
+        let is_accepted = |one: &Difference| {
+            one.step == Some(step)
+                && one
+                    .column
+                    .as_ref()
+                    .is_some_and(|name| columns.contains(name))
+        };
+        let own = || {
+            let all = self.differences.iter();
+            all.filter(|one| one.step.is_none_or(|own| own == step))
+        };
+        self.proves(step) || (own().any(is_accepted) && own().all(is_accepted))
+    }
+
     /// Whether any charge was not found or would be refused.
     pub fn has_look_up_differences(&self) -> bool {
         self.differences.iter().any(|one| one.column.is_none())
@@ -84,6 +103,14 @@ impl<'h> Tally<'h> {
         };
         for gap in &history.gaps {
             tally.note(gap.clone());
+        }
+        if let Some((what, fix)) = &history.broken_link {
+            let what = what.trim_start_matches("link: ");
+            let difference = Difference {
+                column: Some(LINK.to_owned()),
+                ..tally.look_up_difference(format!("{what}."), format!("{fix}."))
+            };
+            tally.differ(0..history.operations.len(), difference);
         }
         tally
     }

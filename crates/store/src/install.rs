@@ -178,6 +178,16 @@ pub async fn roles(options: &StoreOptions) -> Result<String, StoreError> {
     ask(options, ROLES).await
 }
 
+/// Returns the environment that an earlier installation has stored, if it can be read.
+pub async fn stored_environment(options: &StoreOptions) -> Option<Environment> {
+    const STORED: &str = "SELECT ARRAY[e.name::text, e.kind::text] FROM unstuck.environment e";
+    let [name, kind]: [String; 2] = ask(options, STORED).await.ok()?;
+    Some(Environment {
+        name,
+        kind: kind.parse().ok()?,
+    })
+}
+
 async fn ask<T>(options: &StoreOptions, query: &'static str) -> Result<T, StoreError>
 where
     T: for<'r> Decode<'r, Postgres> + Type<Postgres> + Send + Unpin,

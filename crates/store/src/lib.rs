@@ -34,6 +34,7 @@ pub mod options;
 mod poll;
 pub mod postgres;
 pub mod reading;
+pub mod record_checks;
 mod record_facts;
 mod rewinding;
 pub mod rows;

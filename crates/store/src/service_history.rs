@@ -107,6 +107,14 @@ impl PgStore {
             }
             history.tables.insert(part, table);
         }
+        match self.record_problems().await {
+            Ok(problems) => {
+                history.broken_link = problems.broken_link.map(|link| (link.what, link.fix));
+            }
+            Err(why) => history.gaps.push(format!(
+                "the link between payments and records, which could not be checked: {why}"
+            )),
+        }
         history.crash = crash(schema, &history, &unfinished);
         Ok(history)
     }
@@ -177,7 +185,7 @@ impl PgStore {
         .await
     }
 
-    async fn document<T: DeserializeOwned>(
+    pub(crate) async fn document<T: DeserializeOwned>(
         &self,
         query: &Checked,
         given: &[Given],

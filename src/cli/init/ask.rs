@@ -4,7 +4,7 @@
 mod finish;
 mod recovery;
 
-pub use finish::{late_worker, turn_on_finish};
+pub use finish::{late_worker, turn_on_finish, unknown_values};
 pub use recovery::provider_key;
 
 use std::io::BufRead;

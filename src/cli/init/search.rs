@@ -182,9 +182,11 @@ async fn try_guesses<'a>(draft: &Draft<'a>, out: &mut Out<'_>) -> Option<Draft<'
 }
 
 /// Rehearses the proposed `[finish]`. Marking as failed is turned on only together with marking as paid.
+/// `kept` names the columns that a person has chosen to leave as they are.
 pub async fn prove_finish(
     draft: &Draft<'_>,
     finish: &Finish,
+    kept: &[String],
     look_ups: &LookUps,
 ) -> Result<Proven, Failure> {
     let mut steps: Vec<Step> = Step::ALL
@@ -201,7 +203,7 @@ pub async fn prove_finish(
         };
         if let Ok(session) = draft.session(text).await {
             let report = Box::pin(look_ups.rehearsal.report(&session)).await?;
-            if steps.iter().all(|step| report.proves(*step)) {
+            if steps.iter().all(|step| report.proves_except(*step, kept)) {
                 return Ok(Proven {
                     steps,
                     report,

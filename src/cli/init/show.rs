@@ -155,6 +155,10 @@ pub fn link(proposal: &Proposal) -> Option<String> {
         .iter()
         .map(|(role, columns)| {
             let on_record = text(&records.get(role)?.source);
+            let built = proposal.payments.as_ref()?.get(discover::KEY_EXPRESSION);
+            if let Some(built) = built.filter(|_| role == "key") {
+                return Some(format!("{on_record} = {}", text(&built.source)));
+            }
             Some(format!(
                 "{on_record} = the payment's {}",
                 columns.join(", ")

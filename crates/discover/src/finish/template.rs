@@ -48,6 +48,7 @@ enum Conversion {
     /// The column has whole units, and the value is in minor units.
     Minor,
     Lowercase,
+    Uppercase,
 }
 
 /// Something that a placeholder stands for, and the column that has it in an example.
@@ -369,6 +370,9 @@ impl Fact {
             (Conversion::Lowercase, ..) => own
                 .as_str()
                 .is_some_and(|own| sample.value == own.to_lowercase()),
+            (Conversion::Uppercase, ..) => own
+                .as_str()
+                .is_some_and(|own| sample.value == own.to_uppercase()),
             // 12.50 and 12.5 are the same amount.
             (Conversion::None, Some(own), Some(other)) => own.total_cmp(&other).is_eq(),
             (Conversion::None, ..) => {
@@ -440,12 +444,15 @@ fn named_facts(found: &Discovery) -> Vec<Fact> {
             conversion,
             senses,
         };
-        facts.push(fact(placeholder, Conversion::None));
+        if *role == "currency" {
+            // A resume writes `{currency}` in capitals, however the column has it.
+            facts.push(fact(placeholder, Conversion::Uppercase));
+            facts.push(fact("{currency_lower}", Conversion::Lowercase));
+        } else {
+            facts.push(fact(placeholder, Conversion::None));
+        }
         if *role == "amount" && roles.column("amount_unit") == Some("major") {
             facts.push(fact("{amount_minor}", Conversion::Minor));
-        }
-        if *role == "currency" {
-            facts.push(fact("{currency_lower}", Conversion::Lowercase));
         }
     }
     facts

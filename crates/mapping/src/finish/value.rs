@@ -100,7 +100,8 @@ impl FromStr for Placeholder {
         }
         let known = NAMES.iter().find(|known| **known == name).ok_or_else(|| {
             format!(
-                "unknown placeholder {{{name}}}. Use one of {}, record.COLUMN or payment.COLUMN",
+                "unknown placeholder {{{name}}}. Use one of {}, record.COLUMN or payment.COLUMN. To \
+                 compute a value, write SQL, such as {{ sql = \"{{now}} + interval '7 days'\" }}",
                 NAMES.join(", ")
             )
         })?;
