@@ -4,6 +4,7 @@ use console::{Acting, Msg};
 use payments::evidence::{Absence, Class, LookupOutcome, Mode, Observed, ObservedMoney};
 use payments::ids::{OrderId, PaymentId, ProviderKey, ProviderRef};
 use payments::record::Record;
+use triage::candidates::{Candidate, Matched};
 use triage::verdict::Verdict;
 
 use crate::support::console::Console;
@@ -173,7 +174,7 @@ fn a_paste_anywhere_else_stays_ignored() {
 #[test]
 fn several_candidates_are_chosen_from_and_scopes_are_told_apart() {
     let mut console = several("dark");
-    shows(&console, "3 records match.");
+    shows(&console, "3 payments match.");
     shows(&console, "from 2 scopes: ");
     assert_eq!(console.model.place, Place::Screen(ScreenId::TICKET));
     console.keys("<Enter>");
@@ -185,7 +186,7 @@ fn several_candidates_are_chosen_from_and_scopes_are_told_apart() {
     shows(&console, "ANSWER  Charged TWICE.");
     console.keys("<Esc>");
     assert_eq!(console.model.place, Place::Screen(ScreenId::TICKET));
-    shows(&console, "3 records match.");
+    shows(&console, "3 payments match.");
 }
 
 #[test]
@@ -275,7 +276,7 @@ fn what_is_copied_is_what_may_be_reported_in_the_language_on_screen() {
 fn an_answer_that_is_not_carried_promises_nothing_and_says_to_escalate() {
     let mut console = answered("dark", "contradiction");
     shows(&console, "SURE?   LOW: ");
-    shows(&console, "NEXT    Press a, then h, to escalate");
+    shows(&console, "NEXT    Escalate: press Y");
     console.keys("y");
     let output = console.copied.last().expect("a text").to_lowercase();
     for promise in ["refund", "charged once", "charged twice", "returned"] {
@@ -557,4 +558,86 @@ fn quitting_asks_first_while_a_file_is_being_prepared() {
     console.keys("e").send(Msg::Exported("Written.".to_owned()));
     console.keys("q");
     assert!(quits(&console));
+}
+
+#[test]
+fn a_weak_match_keeps_its_warning_and_has_no_reply() {
+    let mut desk = Desk::telling("hold");
+    desk.paid = vec![Candidate {
+        matched: Matched::Amount,
+        ..desk.found.remove(0)
+    }];
+    let mut console = with("dark", desk, Acting::Off);
+    console.keys("7/card ending 3652, 128.40 EUR<Enter><Enter>");
+    assert!(matches!(console.model.place, Place::Ticket(..)));
+    shows(&console, "this may be another customer");
+    shows(&console, "Not used to find this: 3652.");
+    shows_not(&console, "TELL THE CUSTOMER");
+    console.keys("ye");
+    assert!(console.copied.is_empty() && console.desk.exported.is_empty());
+    console.keys("/nothing<Enter>");
+    let find = console.model.screens.find_box().unwrap();
+    assert!(find.search_for(&oldest()).weakness.is_some());
+}
+
+#[test]
+fn a_ticket_asks_the_provider_when_it_opens_and_has_no_reply_until_then() {
+    let mut console = with("dark", Desk::telling("twice"), Acting::Off);
+    console.keys("2");
+    console.key(console::keys::key::Chord::char('v'));
+    assert!(console.model.screens.answer.why_no_reply().is_some());
+    console.settle();
+    let asked = console.effects.iter();
+    assert_eq!(
+        asked.filter(|one| one.starts_with("Ticket(LookUp")).count(),
+        1
+    );
+    assert!(console.model.dialog.is_none());
+    assert_eq!(console.model.screens.answer.why_no_reply(), None);
+}
+
+#[test]
+fn every_reply_fits_on_a_small_screen_and_escalating_gives_a_text() {
+    for name in ["twice", "hold", "latent", "three", "contradiction"] {
+        let mut console = answered("dark", name);
+        console.keys("y");
+        let reply = console.copied.last().unwrap().clone();
+        console.wait(60);
+        console.poll_now();
+        let screen = rendered(&console, 80, 24);
+        let screen: Vec<&str> = screen.split_whitespace().collect();
+        assert!(screen.join(" ").contains(&reply), "{name}: {screen:?}");
+    }
+    let mut console = answered("dark", "twice");
+    console.keys("Y");
+    let request = "A customer asks about order A1: charged twice. Please refund";
+    assert!(
+        console.copied[0].starts_with(request),
+        "{:?}",
+        console.copied
+    );
+}
+
+#[test]
+fn the_answer_lists_the_customers_other_payments() {
+    let mut desk = Desk::telling("twice");
+    desk.customer = vec![candidate("shop-eu", "another-key", "ord_70001", "e-mail")];
+    desk.customer[0].names.email = Some("ida@example.org".to_owned());
+    let mut console = with("dark", desk, Acting::On);
+    console.keys("7/ord_88213<Enter>");
+    shows(&console, "of ida@example.org, who has 1 other payment");
+    shows(&console, "ord_70001");
+}
+
+#[test]
+fn a_plan_shows_the_result_of_the_rehearsal() {
+    let result = "47 of 48 agreed, 3 days ago";
+    let mut console = Console::showing(incident());
+    console.model.world.setup.team.rehearsal = Some(result.to_owned());
+    console.keys("2F");
+    let screen = rendered(&console, 140, 80);
+    assert!(
+        has_text(&screen, "REHEARSAL") && has_text(&screen, result),
+        "{screen}"
+    );
 }

@@ -51,10 +51,13 @@ SELECT h.n AS nth,
 -- if orders.status, payments.order_id, not distributed
     WHEN EXISTS (
       SELECT 1 FROM orders o
-      WHERE o.id_raw = {p.order_id as orders.id} AND o.is_paid IS NOT TRUE AND o.status ~* 'cart|basket|checkout|draft|cancel|void|expired'
+      WHERE o.id_raw = {p.order_id as orders.id} AND
+      {is_not_placed}
     ) THEN 'none'
 -- end
-    WHEN p.status_word ~* '^(pre.?auth(ori[sz]ed)?|authori[sz]ed|(requires|awaiting|pending).?capture|uncaptured|held)$' THEN 'hold_recorded'
+    WHEN
+    {says_hold}
+    THEN 'hold_recorded'
 -- if orders.paid, payments.order_id, not distributed
     WHEN EXISTS (SELECT 1 FROM orders o WHERE o.id_raw = {p.order_id as orders.id} AND o.is_paid) THEN 'order_placed'
 -- end

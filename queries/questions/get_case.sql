@@ -35,6 +35,14 @@ its_code AS MATERIALIZED (
   SELECT NULL::text AS code
 -- end
 ),
+not_placed AS MATERIALIZED (
+-- if orders.status
+  SELECT count(*) AS many FROM orders o WHERE o.id_raw = {(SELECT me.order_id FROM me) as orders.id} AND
+  {is_not_placed}
+-- else
+  SELECT 0 AS many
+-- end
+),
 -- if payments.order_id, payments.amount, payments.customer_id or payments.email or orders.email
 buyer AS MATERIALIZED (
   SELECT p.order_id, p.customer_id, lower(p.email) AS email, p.amount, p.currency, p.created_at
@@ -241,6 +249,9 @@ seen AS (
       'order_state', (SELECT min(s.order_state) FROM order_states s WHERE s.id = p.id),
       'order_status', (SELECT nullif(min(s.order_status), '') FROM order_states s WHERE s.id = p.id),
 -- end
+      'holds_order', (p.status NOT IN ('succeeded', 'failed', 'refunded') AND (SELECT n.many FROM not_placed n) = 0 AND
+      {says_hold}
+      ) IS TRUE,
       'timed_out', (lower(p.failure_reason) LIKE '%time%out%' OR p.key IN (SELECT t.key FROM timed_out t)) IS TRUE)
    FROM pays p ORDER BY p.created_at DESC, p.id LIMIT $3::bigint)
 -- if payments.order_id, payments.amount, payments.customer_id or payments.email or orders.email

@@ -17,11 +17,13 @@ use guard::record_facts::RecordFacts;
 use monitor::backlog::{Backlog, List, MOST_ROWS};
 use monitor::store_error::StoreError;
 use payments::answer::Answer;
+use payments::ids::OrderId;
 use payments::policy::Context;
 use payments::record::Record;
 use payments::text::page::Page;
 use payments::time::{self, Instant};
 use store::postgres::PgStore;
+use triage::case::is_keyless;
 
 #[derive(Debug, Clone, PartialEq, Eq, Args)]
 pub struct ListArgs {
@@ -48,6 +50,12 @@ impl Which {
     }
 }
 
+struct Row<'a> {
+    record: &'a Record,
+    order_code: Option<OrderId>,
+    next: &'static str,
+}
+
 /// Prints the list. It exits 3 if the list may be incomplete.
 pub async fn run(args: &ListArgs, settings: &Settings, out: &mut Out<'_>) -> CommandResult {
     let store = Arc::new(connect::patient_store(settings)?);
@@ -66,16 +74,21 @@ pub async fn run(args: &ListArgs, settings: &Settings, out: &mut Out<'_>) -> Com
         Answer::NotKnown { why } | Answer::Off { why } => return Err(Failure::no_answer(why)),
     };
     let context = settings.context();
+    let records: Vec<&Record> = list.records.iter().collect();
     let mut rows = Vec::new();
-    for record in &list.records {
-        rows.push((record, next(record, &backlog, &store, &context).await?));
+    for (record, names) in list.records.iter().zip(store.names_of(&records).await?) {
+        rows.push(Row {
+            record,
+            order_code: names.order_code,
+            next: next(record, &backlog, &store, &context).await?,
+        });
     }
     if args.json {
         let rows: Vec<Value> = rows.iter().map(as_json).collect();
         out.json(&json!({ "as_of": backlog.at, "rows": rows }));
     } else {
         out.block(&page(args.which, &rows, backlog.at).plain());
-        if rows.iter().any(|(_, next)| *next == ADOPT) {
+        if rows.iter().any(|row| row.next == ADOPT) {
             out.line("");
             out.line(ADOPT_EXPLAINED);
         }
@@ -126,21 +139,23 @@ fn next_from_facts(facts: &RecordFacts, context: &Context) -> &'static str {
     }
 }
 
-fn as_json((record, next): &(&Record, &str)) -> Value {
+fn as_json(row: &Row<'_>) -> Value {
+    let record = row.record;
     let money = record.money.as_ref();
     json!({
         "scope": record.id.scope,
         "key": record.id.key,
         "payment": record.payment,
         "order": record.order,
-        "next": next,
+        "order_code": row.order_code,
+        "next": row.next,
         "amount_minor": money.map(|money| money.minor),
         "currency": money.map(|money| money.currency.code()),
         "created_at": record.created_at,
     })
 }
 
-fn page(which: Which, rows: &[(&Record, &str)], at: Instant) -> Page {
+fn page(which: Which, rows: &[Row<'_>], at: Instant) -> Page {
     const HEADS: [&str; 7] = ["SCOPE", "KEY", "AGE", "AMOUNT", "PAYMENT", "ORDER", "NEXT"];
     let title = format!("{} at {}: {}", which.title(), time::clock(at), rows.len());
     let mut page = Page::new(title);
@@ -148,18 +163,28 @@ fn page(which: Which, rows: &[(&Record, &str)], at: Instant) -> Page {
         return page;
     }
     let mut table = vec![HEADS.map(str::to_owned).to_vec()];
-    table.extend(rows.iter().map(|(record, next)| {
+    table.extend(rows.iter().map(|row| {
+        let record = row.record;
         vec![
             record.id.scope.to_string(),
             record.id.key.to_string(),
             time::format_duration(time::age(record.created_at, at)),
             or_dash(record.money.as_ref()),
             or_dash(record.payment.as_ref()),
-            or_dash(record.order.as_ref()),
-            (*next).to_owned(),
+            or_dash(row.order_code.as_ref().or(record.order.as_ref())),
+            row.next.to_owned(),
         ]
     }));
-    page.table(&HEADS, table);
+    // Without idempotency records, scope and key only repeat the payment's id.
+    let first = if rows.iter().all(|row| is_keyless(&row.record.id)) {
+        2
+    } else {
+        0
+    };
+    for row in &mut table {
+        row.drain(..first);
+    }
+    page.table(HEADS.get(first..).unwrap_or_default(), table);
     page
 }
 

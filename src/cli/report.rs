@@ -1,5 +1,6 @@
 //! `unstuck report`: prints the report of an incident, and says by its exit code whether it is closed.
 
+use std::path::PathBuf;
 use std::sync::Arc;
 
 use clap::Args;
@@ -7,7 +8,7 @@ use clap::Args;
 use super::args::values::{Since, since};
 use super::out::{CommandResult, ExitCode, Failure, Out};
 use crate::cli::connect;
-use crate::shell::report;
+use crate::shell::{export, report};
 use config::settings::Settings;
 use engine::live::Cadence;
 use engine::observer::Depth;
@@ -22,7 +23,7 @@ use pgconnect::Variable;
     after_help = "Every affected payment is read again and looked up at the provider. Nothing is changed or stored.\n\nExit codes:\n  0  the incident is closed\n  1  something is still open\n  3  the report could not be made"
 )]
 pub struct ReportArgs {
-    /// The start of the incident, as a time or as a duration before now [default: 24h]
+    /// The start of the incident, as a time or as a duration before now [default: found in the last 24 hours]
     #[arg(long, value_name = "TIME", value_parser = since)]
     pub since: Option<Since>,
     /// The end of the incident, as a time or as a duration before now [default: now]
@@ -31,6 +32,9 @@ pub struct ReportArgs {
     /// Report on the payments that were acted on under this ticket, and on those of the same time that are still open
     #[arg(long, value_name = "TICKET", conflicts_with_all = ["since", "until"])]
     pub ticket: Option<String>,
+    /// Also write the affected customers, with their e-mail addresses, to this new CSV file
+    #[arg(long, value_name = "FILE")]
+    pub customers: Option<PathBuf>,
     /// Print one JSON object instead of Markdown
     #[arg(long)]
     pub json: bool,
@@ -54,10 +58,11 @@ pub async fn run(
     let store = Arc::clone(console.observer.store());
     let session = Session::connect(store, console.providers, console.setup.context).await;
     let session = session.map_err(Failure::no_answer)?;
-    let snapshot = Box::pin(console.observer.observe(Depth::Reconciled)).await;
+    let snapshot = Box::pin(console.observer.observe(Depth::Complete)).await;
     let snapshot = snapshot.map_err(Failure::no_answer)?;
     let subject = match &args.ticket {
         Some(ticket) => Subject::Ticket(ticket.trim().to_owned()),
+        None if args.since.is_none() => Subject::IncidentIn(period(args, snapshot.db_now)?),
         None => Subject::Period(period(args, snapshot.db_now)?),
     };
     let report = Box::pin(gather(&session, subject, &snapshot)).await;
@@ -66,6 +71,18 @@ pub async fn run(
         out.json(&report::json(&report));
     } else {
         out.block(&report::markdown(&report));
+    }
+    if let Some(file) = &args.customers {
+        export::write_new(file, &report::mailing_list(&report)).map_err(|why| {
+            Failure::not_known(format!(
+                "{} was not written: {why}. Choose a new file name in a folder that you can write to.",
+                file.display()
+            ))
+        })?;
+        out.error(&format!(
+            "The customers were written to {}, and are not masked there.",
+            file.display()
+        ));
     }
     Ok(if report.is_closed() {
         ExitCode::Ok

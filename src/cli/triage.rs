@@ -17,16 +17,19 @@ use super::args::{self, TriageArgs};
 use super::out::{CommandResult, ExitCode, Failure, Out};
 use crate::cli::several::{self, Found, Place};
 use crate::shell::export;
-use ::triage::candidates::Candidate;
+use ::triage::candidates::{Candidate, customer_rows};
 use ::triage::case::Case;
 use ::triage::case::file::to_json;
 use ::triage::lanes::Lanes;
 use ::triage::page::{self, svg::svg};
 use ::triage::reply::{Language, customer};
+use ::triage::search_term::unused_sentence;
 use ::triage::verdict::{self, Cause, Confidence, OrderAnswer, Triage, Verdict};
 use config::settings::Settings;
 use find::Refused;
 use gather::Search;
+use payments::mask::Masks;
+use payments::text::page::Page;
 use pgconnect::Variable;
 
 pub use find::MOST_ORDERS;
@@ -46,7 +49,7 @@ pub fn from_bundle(
     answer(
         args,
         &read.case,
-        &[],
+        &Extras::default(),
         language,
         &format!("unstuck triage --from {}", file.display()),
         out,
@@ -142,24 +145,72 @@ pub async fn run(
     let code = match &args.refunds {
         Some(file) => refunds::write(args, file, &gathered, out).await?,
         None if args.others => others::list(args, &gathered, out).await?,
-        None => answer(
-            args,
-            &gathered.case,
-            &unreachable,
-            language,
-            &(gathered.link() + &place),
-            out,
-        )?,
+        None => {
+            let extras = Extras::read(args, &gathered, unreachable, out).await;
+            let link = gathered.link() + &place;
+            answer(args, &gathered.case, &extras, language, &link, out)?
+        }
     };
     Ok(if code == ExitCode::Ok { at_best } else { code })
 }
 
-/// Prints the verdict in the requested format. `unreachable` has a message for each database that did
-/// not respond.
+/// What an answer shows besides its case.
+#[derive(Default)]
+struct Extras {
+    /// A message for each database that did not respond.
+    unreachable: Vec<String>,
+    /// The terms of the search text that were not used.
+    unused: Vec<String>,
+    /// The payments of the same customer.
+    customer: Vec<Candidate>,
+}
+
+impl Extras {
+    async fn read(
+        args: &TriageArgs,
+        gathered: &gather::Gathered,
+        unreachable: Vec<String>,
+        out: &mut Out<'_>,
+    ) -> Self {
+        let mut customer = Vec::new();
+        // Only the page lists them, and the search for an address may read a whole table.
+        if !args.form.json && !args.form.svg {
+            match Box::pin(gathered.store.payments_of_customer(&gathered.id)).await {
+                Ok(payments) => customer = payments,
+                Err(why) => out.error(&format!(
+                    "The customer's other payments are NOT KNOWN: {why}"
+                )),
+            }
+        }
+        Self {
+            unreachable,
+            unused: gathered.unused.clone(),
+            customer,
+        }
+    }
+
+    fn add_to(&self, mut page: Page, case: &Case) -> Page {
+        if self.customer.len() > 1 {
+            let zone = case.zone.as_ref();
+            let name = zone.map_or("UTC", |zone| &zone.name);
+            page.section(format!("This customer's payments ({name})"));
+            let mut masks = Masks::default();
+            let rows = customer_rows(&self.customer, zone).into_iter();
+            let rows = rows.map(|row| {
+                row.map(|cell| masks.hide_in_id(&cell).into_owned())
+                    .to_vec()
+            });
+            page.table(&["order", "amount", "when", "our status"], rows.collect());
+        }
+        page
+    }
+}
+
+/// Prints the verdict in the requested format.
 fn answer(
     args: &TriageArgs,
     case: &Case,
-    unreachable: &[String],
+    extras: &Extras,
     language: &Language,
     link: &str,
     out: &mut Out<'_>,
@@ -169,11 +220,15 @@ fn answer(
     }
     let masked = case.clone().masked();
     let mut is = verdict::judge(&masked);
-    is.missing.extend_from_slice(unreachable);
+    is.missing.extend_from_slice(&extras.unreachable);
+    if let Some(sentence) = unused_sentence(&extras.unused) {
+        out.error(&sentence);
+    }
+    let whole_page = || extras.add_to(page::answer(&masked, &is, language, link), &masked);
     if args.form.json {
-        out.json(&as_json(&masked, &is, language, &[]));
+        out.json(&as_json(&masked, &is, language, &[], &extras.unused));
     } else if args.form.md {
-        out.block(&page::answer(&masked, &is, language, link).markdown());
+        out.block(&whole_page().markdown());
     } else if args.form.svg {
         let title = masked.asked.clone().unwrap_or_else(|| "A case".to_owned());
         let order = is.order_labels().map(|order| format!(" Order: {order}."));
@@ -185,7 +240,7 @@ fn answer(
         );
         out.block(&svg(&Lanes::from_case(&masked), &title, &subtitle));
     } else {
-        out.block(&page::answer(&masked, &is, language, link).plain());
+        out.block(&whole_page().plain());
     }
     if let Some(file) = &args.export {
         out.error(&format!(
@@ -197,7 +252,13 @@ fn answer(
 }
 
 /// Returns the verdict as one JSON object. Every field is present, and unknown values are null.
-fn as_json(case: &Case, is: &Triage, language: &Language, candidates: &[Candidate]) -> Value {
+fn as_json(
+    case: &Case,
+    is: &Triage,
+    language: &Language,
+    candidates: &[Candidate],
+    unused: &[String],
+) -> Value {
     let only: Option<&OrderAnswer> = match is.orders.as_slice() {
         [one] => Some(one),
         [] | [..] => None,
@@ -209,6 +270,7 @@ fn as_json(case: &Case, is: &Triage, language: &Language, candidates: &[Candidat
         "order_code": only.and_then(|one| one.order_code.as_ref()),
         "orders": is.orders,
         "candidates": candidates,
+        "unused_terms": unused,
         "customer_text": customer(case, is, language),
         "verdict": is.verdict,
         "cause": is.cause,
@@ -239,7 +301,7 @@ fn no_answer(what: &str, refused: &Refused, language: &Language) -> Value {
         because: vec![refused.why()],
         ..verdict::judge(&Case::default())
     };
-    as_json(&case, &is, language, refused.candidates())
+    as_json(&case, &is, language, refused.candidates(), refused.unused())
 }
 
 fn code(is: &Triage) -> ExitCode {

@@ -196,8 +196,14 @@ fn acted(run: Run, report: ActionReport) -> Msg {
 }
 
 async fn write_report(worker: &Worker, range: Window, snapshot: &Snapshot) -> String {
-    let gathered =
-        async { gather(&worker.session().await?, Subject::Period(range), snapshot).await };
+    let gathered = async {
+        gather(
+            &worker.session().await?,
+            Subject::IncidentIn(range),
+            snapshot,
+        )
+        .await
+    };
     match Box::pin(gathered).await {
         Ok(made) => format!(
             "{} {}",
@@ -217,6 +223,14 @@ async fn read_for_ticket(worker: Worker, request: TicketWish) -> Msg {
         TicketWish::Case(id) => {
             let case = worker.case(&id).await;
             Msg::Ticket(TicketMsg::Case(id, case))
+        }
+        TicketWish::LookUp(id) => {
+            let result = Box::pin(worker.look_up_case(&id)).await;
+            Msg::Ticket(TicketMsg::LookedUp(id, result))
+        }
+        TicketWish::Customer(id) => {
+            let payments = Box::pin(worker.payments_of_customer(&id)).await;
+            Msg::Ticket(TicketMsg::Customer(id, payments))
         }
         TicketWish::Others(cause, since) => Msg::Ticket(TicketMsg::Others(
             cause,

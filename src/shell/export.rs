@@ -6,6 +6,9 @@ use std::path::{Path, PathBuf};
 
 use console::effect::ExportFile;
 
+/// The ending of the one export in which customers are not masked.
+pub const MAILING_LIST: &str = "-customers.csv";
+
 /// The number of suffixes to try when a file name is taken.
 const TRIES: u32 = 100;
 
@@ -44,8 +47,14 @@ pub fn write_into(folder: &Path, files: &[ExportFile]) -> String {
             }
         }
     }
+    let has_addresses = files.iter().any(|file| file.name.ends_with(MAILING_LIST));
+    let except = if has_addresses {
+        " except in the CSV"
+    } else {
+        ""
+    };
     format!(
-        "{}. Only you can read it, and customers' details are masked.",
+        "{}. Only you can read it, and customers' details are masked{except}.",
         message(folder, &written)
     )
 }

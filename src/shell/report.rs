@@ -1,10 +1,15 @@
-//! Writes an incident report as Markdown or JSON. Customers' details are masked in both.
+//! Writes an incident report as Markdown or JSON. Customers' details are masked in both. Only the
+//! list for a mailing has them.
+
+use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
 
+use super::export::MAILING_LIST;
 use console::effect::ExportFile;
+use console::sheet::{Sheet, cell, money_cells};
 use monitor::report::{Affected, Report, Work};
-use payments::ids::RecordId;
+use payments::ids::{OrderId, RecordId};
 use payments::mask::Masks;
 use payments::money::Totals;
 use payments::text::page::Page;
@@ -45,19 +50,114 @@ pub fn sentence(report: &Report) -> String {
     }
 }
 
-/// Returns the report as the two files that the console writes.
+/// Returns the report as the files that the console writes.
 pub fn files(report: &Report) -> Vec<ExportFile> {
     let name = format!("incident-{}", report.made_at.format("%Y%m%dT%H%M%SZ"));
     let texts = [
-        ("md", markdown(report)),
-        ("json", format!("{:#}\n", json(report))),
+        (".md", markdown(report)),
+        (".json", format!("{:#}\n", json(report))),
     ];
-    texts
-        .map(|(ending, text)| ExportFile {
-            name: format!("{name}.{ending}"),
-            text,
-        })
-        .into()
+    let mailing = (count_customers(report) > 0).then(|| (MAILING_LIST, mailing_list(report)));
+    let all = texts.into_iter().chain(mailing);
+    all.map(|(ending, text)| ExportFile {
+        name: format!("{name}{ending}"),
+        text,
+    })
+    .collect()
+}
+
+/// Returns a CSV row for each affected payment, sorted by customer.
+pub fn mailing_list(report: &Report) -> String {
+    let mut payments: Vec<&Affected> = report.payments.iter().collect();
+    payments.sort_by_key(|one| one.names.customer());
+    let row = |one: &Affected| {
+        let [amount, currency] = money_cells(one.record.money.clone());
+        vec![
+            cell(one.names.email.as_ref()),
+            cell(one.names.customer_id.as_ref()),
+            cell(order_number(one)),
+            amount,
+            currency,
+            stamp(one.record.created_at),
+            one.outcome.label(),
+        ]
+    };
+    let heads = "email,customer,order,amount,currency,created_at,state";
+    Sheet::new("customers", heads, payments.into_iter().map(row)).unmasked_csv()
+}
+
+fn count_customers(report: &Report) -> usize {
+    let customers = report.payments.iter();
+    let customers = customers.filter_map(|one| Some(one.names.customer()?.to_lowercase()));
+    customers.collect::<BTreeSet<_>>().len()
+}
+
+fn order_number(one: &Affected) -> Option<&OrderId> {
+    one.names.order_code.as_ref().or(one.record.order.as_ref())
+}
+
+/// Names a payment by its order's number, or else by its record.
+fn name_of(report: &Report, id: &RecordId, masks: &mut Masks) -> String {
+    let own = report.payments.iter().find(|one| one.record.id == *id);
+    let code = own.and_then(|one| one.names.order_code.as_ref());
+    let name = code.map_or_else(|| id.to_string(), |code| format!("order {code}"));
+    masks.hide_in_id(&name).into_owned()
+}
+
+/// Adds the times of the incident.
+fn add_times(page: &mut Page, report: &Report) {
+    page.fact(
+        "Covers",
+        format!("{} to {}", stamp(report.range.from), stamp(report.range.to)),
+    );
+    if let Some(incident) = report.incident() {
+        page.fact(
+            "Began",
+            format!("{} (first affected payment)", stamp(incident.from)),
+        );
+        page.fact(
+            "Ended",
+            format!("{} (last affected payment)", stamp(incident.to)),
+        );
+        let all = report.payments.iter();
+        let strays =
+            all.filter(|one| !(incident.from..=incident.to).contains(&one.record.created_at));
+        if let count @ 1.. = strays.count() {
+            page.fact(
+                "Also counted",
+                format!("payments from before or after that: {count}"),
+            );
+        }
+    }
+    if let Some(at) = report.closed_at() {
+        page.fact("Resolved", stamp(at));
+    }
+    page.fact("Checked", stamp(report.made_at));
+}
+
+fn add_customers(page: &mut Page, report: &Report) {
+    if report.payments.is_empty() {
+        return;
+    }
+    page.section("Affected customers");
+    page.text(match count_customers(report) {
+        0 => "They are NOT KNOWN. Map email of payments or orders, or customer_id of payments.".to_owned(),
+        count => format!(
+            "Customers affected: {count}. Their addresses, orders and states are in the CSV file for a \
+             mailing, which unstuck report --customers FILE and the console write."
+        ),
+    });
+}
+
+/// Returns the name that screens give an action of the audit log.
+fn action_label(action: &str) -> &str {
+    match action {
+        "adopt" => "mark as paid",
+        "fail" | "not_charged" | "reverse" => "mark as failed",
+        "hand_back" => "let the service retry",
+        "hand_over" => "escalate",
+        other => other,
+    }
 }
 
 pub fn markdown(report: &Report) -> String {
@@ -69,24 +169,7 @@ pub fn markdown(report: &Report) -> String {
         .unwrap_or_default();
     let mut page = Page::new(format!("Incident report{ticket}: {}", report.environment));
     page.text(sentence(report));
-    page.fact(
-        "Covers",
-        format!("{} to {}", stamp(report.range.from), stamp(report.range.to)),
-    );
-    if let Some(affected) = report.affected_from_to() {
-        page.fact(
-            "Began",
-            format!("{} (first affected payment)", stamp(affected.from)),
-        );
-        page.fact(
-            "Ended",
-            format!("{} (last affected payment)", stamp(affected.to)),
-        );
-    }
-    if let Some(at) = report.closed_at() {
-        page.fact("Resolved", stamp(at));
-    }
-    page.fact("Checked", stamp(report.made_at));
+    add_times(&mut page, report);
     let outcomes = report.by_outcome().into_iter();
     let outcomes = outcomes.map(|(outcome, share)| {
         vec![
@@ -111,7 +194,7 @@ pub fn markdown(report: &Report) -> String {
     });
     table(
         &mut page,
-        "Changes in the hour before",
+        "Deploys and other changes, from an hour before",
         &["When", "Kind", "What", "Who"],
         changes.collect(),
     );
@@ -126,7 +209,7 @@ pub fn markdown(report: &Report) -> String {
     );
     let refunds = report.refunds.iter().map(|owed| {
         vec![
-            id_text(&owed.id, &mut masks),
+            name_of(report, &owed.id, &mut masks),
             owed.charge.to_string(),
             owed.money.to_string(),
             masks.hide(&owed.why).into_owned(),
@@ -135,24 +218,25 @@ pub fn markdown(report: &Report) -> String {
     table(
         &mut page,
         "Refunds still owed",
-        &["Record", "Charge", "Amount", "Why"],
+        &["Payment", "Charge", "Amount", "Why"],
         refunds.collect(),
     );
-    let open = report
-        .open()
-        .take(LISTED)
-        .map(|Affected { record, outcome }| {
+    let open = report.open().take(LISTED).map(
+        |Affected {
+             record, outcome, ..
+         }| {
             vec![
-                id_text(&record.id, &mut masks),
+                name_of(report, &record.id, &mut masks),
                 stamp(record.created_at),
                 or_dash(record.money.as_ref()),
                 outcome.label(),
             ]
-        });
+        },
+    );
     table(
         &mut page,
         "Open payments",
-        &["Record", "Created", "Amount", "State"],
+        &["Payment", "Created", "Amount", "State"],
         open.collect(),
     );
     if report.open().count() > LISTED {
@@ -160,14 +244,19 @@ pub fn markdown(report: &Report) -> String {
             "Only the oldest {LISTED} are listed. The JSON report lists all."
         ));
     }
+    add_customers(&mut page, report);
     page.list("Other problems", &hidden(&report.problems, &mut masks));
+    page.list(
+        "Findings from before the incident",
+        &hidden(&report.earlier, &mut masks),
+    );
     page.list("Not covered", &hidden(&report.limits, &mut masks));
     page.markdown()
 }
 
 pub fn json(report: &Report) -> Value {
     let mut masks = Masks::default();
-    let affected = report.affected_from_to();
+    let affected = report.incident();
     let outcomes = report.by_outcome().into_iter().map(|(outcome, share)| {
         json!({ "outcome": outcome.as_str(), "count": share.count, "money": money_json(&share.money) })
     });
@@ -212,17 +301,10 @@ pub fn json(report: &Report) -> Value {
         .collect();
     let open: Value = report
         .open()
-        .map(|Affected { record, outcome }| {
-            json!({
-                "scope": masks.hide_in_id(record.id.scope.as_str()),
-                "key": masks.hide_in_id(record.id.key.as_str()),
-                "created_at": record.created_at,
-                "amount_minor": record.money.as_ref().map(|money| money.minor),
-                "currency": record.money.as_ref().map(|money| money.currency.code()),
-                "outcome": outcome.as_str(),
-            })
-        })
+        .map(|one| payment_json(one, &mut masks))
         .collect();
+    let payments = report.payments.iter();
+    let payments: Value = payments.map(|one| payment_json(one, &mut masks)).collect();
     json!({
         "environment": report.environment,
         "ticket": report.ticket,
@@ -238,8 +320,25 @@ pub fn json(report: &Report) -> Value {
         "actions": actions,
         "refunds_owed": refunds,
         "open": open,
+        "payments": payments,
+        "customers": count_customers(report),
+        "earlier_findings": hidden(&report.earlier, &mut masks),
         "problems": hidden(&report.problems, &mut masks),
         "not_covered": hidden(&report.limits, &mut masks),
+    })
+}
+
+fn payment_json(one: &Affected, masks: &mut Masks) -> Value {
+    let record = &one.record;
+    let code = one.names.order_code.as_ref();
+    json!({
+        "scope": masks.hide_in_id(record.id.scope.as_str()),
+        "key": masks.hide_in_id(record.id.key.as_str()),
+        "order_code": code.map(|code| masks.hide_in_id(code.as_str())),
+        "created_at": record.created_at,
+        "amount_minor": record.money.as_ref().map(|money| money.minor),
+        "currency": record.money.as_ref().map(|money| money.currency.code()),
+        "outcome": one.outcome.as_str(),
     })
 }
 
@@ -267,17 +366,13 @@ fn work_row(
             .operator
             .as_ref()
             .map_or_else(|| first.session_user.clone(), ToString::to_string),
-        first.action.clone(),
+        action_label(&first.action).to_owned(),
         count.to_string(),
         or_dash(first.result.as_ref()),
         or_dash(first.ticket.as_ref()),
         or_dash(first.reason.as_ref().map(|reason| masks.hide(reason))),
     ]);
     row
-}
-
-fn id_text(id: &RecordId, masks: &mut Masks) -> String {
-    masks.hide_in_id(&id.to_string()).into_owned()
 }
 
 fn hidden(texts: &[String], masks: &mut Masks) -> Vec<String> {

@@ -74,25 +74,16 @@ fn output(pty: &Pty, label: &str) -> String {
         .to_owned()
 }
 
-/// Presses what the screen says after NEXT, until it no longer says to ask the provider; the answer.
+/// Searches, and returns the answer once the provider has been asked.
 #[track_caller]
 fn answer(pty: &mut Pty, what: &str) -> String {
     pty.press(Key::Char('7'));
-    step(pty, "Type or paste an order");
+    step(pty, "FIND");
     pty.press(Key::Char('/'));
     step(pty, "Enter searches");
     pty.type_text(what);
     pty.press(Key::Enter);
-    step(pty, "ANSWER +");
-    if output(pty, "NEXT").contains("l to ask the provider") {
-        pty.press(Key::Char('l'));
-        // The answer behind the dialog may say NOT KNOWN, too.
-        step(pty, r"│ +(ok |!! | \? |\? )?(DONE|STOPPED|NOT KNOWN)");
-        pty.press(Key::Escape);
-        step(pty, "ANSWER +");
-        pty.press(Key::Char('R'));
-        step(pty, "ANSWER +");
-    }
+    step(pty, "NEXT +");
     output(pty, "ANSWER")
 }
 
@@ -140,11 +131,7 @@ async fn three_customers_are_answered_by_following_the_words_on_the_screen() {
         "{second}\n{}",
         pty.screen()
     );
-    assert!(
-        output(&pty, "NEXT").contains("a, then h"),
-        "{}",
-        pty.screen()
-    );
+    assert!(output(&pty, "NEXT").contains("press Y"), "{}", pty.screen());
     let text = reply(&mut pty);
     assert!(
         text.contains("more than one charge") && !text.contains("refund"),

@@ -138,3 +138,122 @@ async fn an_id_that_only_the_provider_knows_is_answered() {
         "without --lookup nobody is asked"
     );
 }
+
+#[tokio::test(flavor = "multi_thread")]
+async fn an_orders_number_wins_over_row_ids_and_lists_carry_it() {
+    let (mut ground, _stripe, place) = shop().await;
+    ground
+        .run("UPDATE shop.orders SET code = '11' WHERE id = 4; UPDATE shop.payments SET state = 'pending' WHERE id = 15")
+        .await;
+    let json =
+        |words: &[&str]| -> Value { serde_json::from_str(&place.run(words).output).unwrap() };
+    for text in ["11", "my order is # 11"] {
+        let answer = json(&["triage", text, "--json"]);
+        assert_eq!(answer["order"], "4", "{answer:#}");
+    }
+    let chosen = json(&["triage", "11", "--scope", "payment", "--json"]);
+    assert_eq!(chosen["order_code"], "KQ7A", "{chosen:#}");
+    let by_row_id = json(&["triage", "order 3 was charged twice", "--json"]);
+    assert_eq!(
+        by_row_id["candidates"][0]["matched"], "word",
+        "{by_row_id:#}"
+    );
+    let by_amount = json(&["triage", "card ending 4242, 35.00 EUR", "--json"]);
+    assert_eq!(by_amount["unused_terms"], json!(["4242"]), "{by_amount:#}");
+    assert_eq!(by_amount["candidates"][0]["order_code"], "KQ7E");
+    assert_eq!(
+        json(&["list", "unknown", "--json"])["rows"][0]["order_code"],
+        "KQ7E"
+    );
+    let page = place.run(&["triage", "KQ7A"]).output;
+    let (_, customer) = page.split_once("This customer's payments").unwrap();
+    assert!(customer.contains("KQ7B"), "{page}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_reply_names_the_day_in_the_shops_zone() {
+    let (mut ground, _stripe, place) = shop().await;
+    ground
+        .run("DO $$ BEGIN EXECUTE format('ALTER DATABASE %I SET timezone = %L', current_database(), 'Pacific/Kiritimati'); END $$")
+        .await;
+    let answer = ask(&place, "KQ7C", "charged_once", "tell_customer", "pi_other");
+    let reply = answer["customer_text"].as_str().unwrap();
+    assert!(reply.contains("(Pacific/Kiritimati)"), "{reply}");
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn a_lapsed_hold_names_its_placed_order_and_is_escalated() {
+    let (mut ground, stripe, place) = shop().await;
+    ground
+        .run("UPDATE shop.payments SET state = 'authorized', intent = 'pi_lapsed' WHERE id = 15")
+        .await;
+    let config = place.path().join("unstuck.toml");
+    let text = std::fs::read_to_string(&config).unwrap();
+    std::fs::write(config, text.replace("[\"pending\"]", "[\"authorized\"]")).unwrap();
+    let mut lapsed = intent("lapsed", 3_500, "canceled");
+    lapsed["metadata"] = json!({"code": "KQ7E"});
+    stripe.set_objects(vec![
+        paid("card", 2_000, json!({"code": "KQ7A"})),
+        paid("other", 2_000, json!({"code": "KQ7C"})),
+        paid("third", 2_000, json!({"code": "KQ7F"})),
+        lapsed,
+    ]);
+    let reason = "The hold for order KQ7E has lapsed";
+    ask(&place, "KQ7E", "not_charged", "hand_over", reason);
+}
+
+#[tokio::test(flavor = "multi_thread")]
+async fn the_report_starts_at_the_incident_and_has_its_declines_deploys_and_customers() {
+    let (mut ground, stripe, place) = shop().await;
+    ground
+        .run(
+            "UPDATE shop.payments SET state = 'pending', intent = NULL WHERE id IN (12, 15);
+             UPDATE shop.payments SET created = now() - interval '10 hours' WHERE id = 16",
+        )
+        .await;
+    let mut old = paid("third", 1_999, json!({"code": "KQ7F"}));
+    old["created"] = json!(old["created"].as_i64().unwrap() - 9 * 3_600);
+    let mut declined = intent("debit", 2_000, "canceled");
+    declined["metadata"] = json!({"code": "KQ7B"});
+    stripe.set_objects(vec![
+        paid("card", 2_000, json!({"code": "KQ7A"})),
+        paid("other", 2_000, json!({"code": "KQ7C"})),
+        paid("unstored", 3_500, json!({"code": "KQ7E"})),
+        declined,
+        old,
+    ]);
+    let deployed: chrono::DateTime<chrono::Utc> =
+        sqlx::query_scalar("SELECT now() - interval '50 minutes'")
+            .fetch_one(&mut ground.admin)
+            .await
+            .unwrap();
+    let config = place.path().join("unstuck.toml");
+    let changes = format!(
+        "[changes]\ncommand = \"echo {} deploy shop 2.1\"\n",
+        deployed.to_rfc3339()
+    );
+    std::fs::write(
+        &config,
+        std::fs::read_to_string(&config).unwrap() + &changes,
+    )
+    .unwrap();
+
+    let ran = place.run(&["report", "--json", "--customers", "mail.csv"]);
+    let report: Value = serde_json::from_str(&ran.output).unwrap_or_else(|_| panic!("{ran:?}"));
+    let began: chrono::DateTime<chrono::Utc> =
+        serde_json::from_value(report["began_at"].clone()).unwrap();
+    assert!(began > deployed, "{report:#}");
+    assert_eq!(report["changes"][0]["what"], "shop 2.1", "{report:#}");
+    let payments = report["payments"].as_array().unwrap().iter();
+    let mut orders: Vec<&str> = payments
+        .filter_map(|one| one["order_code"].as_str())
+        .collect();
+    orders.sort_unstable();
+    assert_eq!(orders, ["KQ7B", "KQ7E"], "{report:#}");
+    assert!(!ran.output.contains("example.org"));
+    let mailing = std::fs::read_to_string(place.path().join("mail.csv")).unwrap();
+    assert!(
+        mailing.contains(r#""e@example.org","","KQ7E","35.00""#),
+        "{mailing}"
+    );
+}

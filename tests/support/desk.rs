@@ -7,8 +7,10 @@ use console::effect::{ExportFile, TicketWish};
 use console::msg::TicketMsg;
 use payments::ids::{OrderId, PaymentId, ProviderRef, RecordId};
 use payments::money::Money;
+use payments::names::PaymentNames;
 use triage::candidates::{Candidate, Matched};
 use triage::case::Case;
+use triage::inquiry::CaseLookUp;
 use triage::others::Other;
 use triage::search_term::SearchTerm;
 
@@ -25,6 +27,10 @@ pub struct Desk {
     pub exactly: Option<&'static str>,
     /// What is known about the orders of records.
     pub cases: BTreeMap<RecordId, Case>,
+    /// What the provider says when a ticket opens.
+    pub look_up: CaseLookUp,
+    /// The payments of whatever customer is asked about.
+    pub customer: Vec<Candidate>,
     /// Others with whatever cause is asked for.
     pub others: Vec<Other>,
     /// The texts that were looked for.
@@ -65,6 +71,8 @@ impl Desk {
                 let case = self.cases.get(&id).cloned().map(Box::new);
                 TicketMsg::Case(id, Ok(case))
             }
+            TicketWish::LookUp(id) => TicketMsg::LookedUp(id, Ok(self.look_up.clone())),
+            TicketWish::Customer(id) => TicketMsg::Customer(id, Ok(self.customer.clone())),
             TicketWish::Others(cause, since) | TicketWish::Refunds(cause, since, _) => {
                 let since_then = self
                     .others
@@ -131,6 +139,7 @@ pub fn candidate(scope: &str, key: &str, order: &str, why: &str) -> Candidate {
         money: Some(Money::new(12_840, "EUR")),
         at: Some(ago(1_332)),
         matched: Matched::Id,
+        names: PaymentNames::default(),
     }
 }
 
@@ -171,6 +180,7 @@ pub fn others() -> Vec<Other> {
     let orphan = Other {
         id: None,
         order: None,
+        order_code: None,
         provider_ref: Some(ProviderRef::new("ch_orphan1")),
         at: ago(5_000),
         at_risk: Some(Money::new(1_200, "EUR")),
@@ -179,6 +189,7 @@ pub fn others() -> Vec<Other> {
     let other = |key: &str, order: &str, seconds: u64, at_risk: Option<Money>| Other {
         id: Some(RecordId::new("shop-eu", key)),
         order: Some(OrderId::new(order)),
+        order_code: None,
         provider_ref: None,
         at: ago(seconds),
         at_risk,

@@ -44,6 +44,10 @@ pub enum TicketWish {
     Find(SearchNumber, SearchTerm),
     /// Reads everything that is known about a record's order.
     Case(RecordId),
+    /// Asks the provider about every payment of a record's order, and stores nothing.
+    LookUp(RecordId),
+    /// Finds the payments of a record's customer.
+    Customer(RecordId),
     /// Finds other cases with the same cause since a given time.
     Others(Cause, Instant),
     /// Looks up all those cases and writes the charges to refund to a file. The response is

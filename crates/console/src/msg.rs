@@ -15,6 +15,7 @@ use payments::ids::RecordId;
 use payments::time::Instant;
 use triage::candidates::Candidate;
 use triage::case::Case;
+use triage::inquiry::CaseLookUp;
 use triage::others::Other;
 use triage::verdict::Cause;
 
@@ -96,6 +97,10 @@ pub enum TicketMsg {
     Found(SearchNumber, Result<Vec<Candidate>, StoreError>),
     /// The case of a record's order, or `None` if nothing is known about it.
     Case(RecordId, Result<Option<Box<Case>>, StoreError>),
+    /// The provider's responses about a record's order.
+    LookedUp(RecordId, Result<CaseLookUp, StoreError>),
+    /// The payments of a record's customer.
+    Customer(RecordId, Result<Vec<Candidate>, StoreError>),
     /// Other cases with the same cause since a given time.
     Others(Cause, Instant, Result<Vec<Other>, StoreError>),
 }

@@ -56,6 +56,16 @@ impl Sheet {
             })
     }
 
+    /// The CSV with its personal data, for a list whose purpose is to reach customers.
+    pub fn unmasked_csv(&self) -> String {
+        let line = |row: &Vec<String>| {
+            let cells: Vec<String> = row.iter().map(|cell| quoted(cell)).collect();
+            cells.join(",") + "\r\n"
+        };
+        let rows: String = self.rows.iter().map(line).collect();
+        self.heads.join(",") + "\r\n" + &rows
+    }
+
     pub fn files(&self, now: Now) -> Vec<ExportFile> {
         let name = format!("{}-{}", self.name, now.0.format("%Y%m%dT%H%M%SZ"));
         let (mut page, mut masks) = (Page::new(&name), Masks::default());

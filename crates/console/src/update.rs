@@ -99,7 +99,13 @@ fn take(model: &mut Model, msg: Msg, now: Now) -> Out {
         Msg::Ticket(TicketMsg::Case(id, read)) if model.place.record() == Some(&id) => {
             return model.screens.answer.on_case(&model.world, id, read, now);
         }
-        Msg::Ticket(TicketMsg::Case(..)) => {}
+        Msg::Ticket(TicketMsg::LookedUp(id, result)) if model.place.record() == Some(&id) => {
+            model.screens.answer.on_look_up(&model.world, result);
+        }
+        Msg::Ticket(TicketMsg::Customer(id, payments)) if model.place.record() == Some(&id) => {
+            model.screens.answer.on_customer(payments);
+        }
+        Msg::Ticket(TicketMsg::Case(..) | TicketMsg::LookedUp(..) | TicketMsg::Customer(..)) => {}
         Msg::Ticket(TicketMsg::Others(cause, since, found)) => {
             model.screens.answer.on_others(cause, since, found);
         }

@@ -137,7 +137,8 @@ fn is_offered(model: &Model, command: Command) -> bool {
         Place::Screen(here) => only_on
             .iter()
             .any(|(only, screens)| *only == command && !screens.contains(&here)),
-        Place::Record(..) | Place::Ticket(..) => false,
+        Place::Ticket(..) => !model.screens.answer.offers(&model.world, command),
+        Place::Record(..) => false,
     };
     model.world.setup.team.seat.allows(command) && !(is_idle && model.is_browsing())
 }
@@ -250,7 +251,11 @@ fn where_we_are(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
             let lead = format!(" {from_title} > {what}");
             let taken = lead.len() + right.width(canvas.charset()) + 4;
             let room = usize::from(area.width).saturating_sub(taken);
-            let name = cut(&id.to_string(), room, Keep::End, canvas.charset());
+            let name = match &model.place {
+                Place::Ticket(..) => model.screens.answer.title(id),
+                Place::Record(..) | Place::Screen(_) => id.to_string(),
+            };
+            let name = cut(&name, room, Keep::End, canvas.charset());
             canvas.line(
                 area,
                 &Line::new(Role::Dim, lead).and(Role::Selected, format!(" {name} ")),

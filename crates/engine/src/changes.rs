@@ -16,6 +16,8 @@ use payments::answer::Answer;
 
 pub const RUN_EVERY: Duration = Duration::from_secs(30);
 pub const TIMEOUT: Duration = Duration::from_secs(10);
+/// The beginning of the remark about a failed run.
+pub const CHANGES_FAILED: &str = "Recent changes may be missing, because the command in [changes]";
 const MOST_BYTES: u32 = 1 << 20;
 pub const MOST_CHANGES: usize = 200;
 const LONGEST_DESCRIPTION: usize = 200;
@@ -68,9 +70,7 @@ impl ChangeFeed {
             (None, _) | (_, Answer::NotKnown { .. }) => {}
             (Some(Ok(more)), Answer::Known { value, .. }) => value.extend_from_slice(more),
             (Some(Ok(all)), off) => *off = Answer::known(all.clone(), snapshot.db_now),
-            (Some(Err(error)), _) => snapshot.remarks.push(format!(
-                "Recent changes may be missing, because the command in [changes] {error}"
-            )),
+            (Some(Err(error)), _) => snapshot.remarks.push(format!("{CHANGES_FAILED} {error}")),
         }
     }
 

@@ -5,17 +5,19 @@ use crate::ask_provider::Basis;
 use std::collections::BTreeSet;
 
 use guard::record_facts::RecordFacts;
-use monitor::report::{Affected, Outcome, RefundOwed, Report, is_resume, work_of};
-use monitor::snapshot::{ChangeEvent, Snapshot};
+use monitor::report::{Affected, Outcome, RefundOwed, Report, is_resume, widened, work_of};
+use monitor::snapshot::Snapshot;
 use monitor::store_error::StoreError;
 use payments::answer::Answer;
 use payments::evidence::Class;
 use payments::ids::RecordId;
 use payments::live::{FindingKind, Status};
 use payments::query::Window;
+use payments::record::Record;
 use payments::time::{self, Instant, Seconds};
 use triage::verdict::Verdict;
 
+use crate::changes::CHANGES_FAILED;
 use crate::inquiry::{self, Inquiry};
 use crate::look_up::{LookedUp, look_up_records};
 use crate::session::Session;
@@ -23,7 +25,7 @@ use crate::session::Session;
 /// The number of payments that are looked up together.
 const AT_ONCE: usize = 500;
 
-/// A change is listed if it was made at most this long before the first affected payment.
+/// A change is listed if it was made at most this long before the incident.
 const CHANGES_BEFORE: Seconds = Seconds(3_600);
 
 /// The time that a report covers unless another is given.
@@ -34,6 +36,8 @@ pub const DEFAULT_PERIOD: Seconds = Seconds(86_400);
 pub enum Subject {
     /// The payments that were created or resumed in this time.
     Period(Window),
+    /// Like `Period`, but the report starts with the incident that this time contains.
+    IncidentIn(Window),
     /// The payments that were acted on under this ticket, and those that are still open from the
     /// time of the first of them until the last action.
     Ticket(String),
@@ -55,8 +59,9 @@ pub async fn gather(
     subject: Subject,
     snapshot: &Snapshot,
 ) -> Result<Report, ReportError> {
+    let starts_with_incident = matches!(subject, Subject::IncidentIn(_));
     let (range, ticket) = match subject {
-        Subject::Period(range) => (range, None),
+        Subject::Period(range) | Subject::IncidentIn(range) => (range, None),
         Subject::Ticket(ticket) => (
             Window {
                 from: Instant::UNIX_EPOCH,
@@ -75,6 +80,7 @@ pub async fn gather(
         work: Vec::new(),
         refunds: Vec::new(),
         problems: Vec::new(),
+        earlier: Vec::new(),
         limits: Vec::new(),
     };
     let actions = match session.store.actions(range, report.ticket.as_deref()).await {
@@ -96,23 +102,24 @@ pub async fn gather(
             .first()
             .zip(actions.last())
             .ok_or_else(|| ReportError::NoSuchTicket(ticket.clone()))?;
-        let from = report
-            .affected_from_to()
-            .map_or(first.at, |affected| affected.from);
+        let created = report.payments.iter().map(|one| one.record.created_at);
+        let from = created.min().unwrap_or(first.at);
         report.range = Window { from, to: last.at };
     }
     report.work = work_of(actions);
-    let mut others = still_open(session, &mut report).await?;
-    others.extend(findings(snapshot, &mut report));
-    others.retain(|id| ids.insert(id.clone()));
-    Box::pin(examine(session, &others, &mut report)).await?;
-    report.payments.sort_by_key(|one| one.record.created_at);
-    report.changes = changes_before(session, snapshot, &report).await;
-    if let Some(why) = snapshot.changes.why_not() {
-        report
-            .limits
-            .push(format!("Deploys and other changes are not listed: {why}"));
+    let mut open = still_open(session, &mut report).await?;
+    open.retain(|id| ids.insert(id.clone()));
+    Box::pin(examine(session, &open, &mut report)).await?;
+    let incident = report.incident().filter(|_| starts_with_incident);
+    let mut found = findings(snapshot, incident.map(|one| widened(one).from), &mut report);
+    found.retain(|id| ids.insert(id.clone()));
+    Box::pin(examine(session, &found, &mut report)).await?;
+    Box::pin(add_set_aside(session, &ids, &mut report)).await?;
+    if let Some(incident) = report.incident().filter(|_| starts_with_incident) {
+        report.range.from = incident.from;
     }
+    report.payments.sort_by_key(|one| one.record.created_at);
+    add_changes(session, snapshot, &mut report).await;
     if let Err(warning) = session.store.sees_all_rows().await {
         report.problems.push(warning.to_string());
     }
@@ -163,14 +170,47 @@ async fn still_open(
     Ok(ids)
 }
 
-/// Adds the findings of live reconciliation in the report's time, and returns their records.
-fn findings(snapshot: &Snapshot, report: &mut Report) -> Vec<RecordId> {
-    let mut ids = Vec::new();
+/// Adds the declined and abandoned payments of the incident's time, which the lists leave out.
+async fn add_set_aside(
+    session: &Session,
+    known: &BTreeSet<RecordId>,
+    report: &mut Report,
+) -> Result<(), StoreError> {
+    let Some(incident) = report.incident().map(widened) else {
+        return Ok(());
+    };
+    let late = session.context.policy.stuck_after.before(report.made_at);
+    let is_affected = |record: &Record| {
+        covers(incident, record.created_at)
+            && record.created_at < late
+            && !known.contains(&record.id)
+            && !record.lease.is_live(report.made_at)
+            && !session.awaits_transfer(record)
+    };
+    let unfinished = session.store.unfinished_payments().await?.into_iter();
+    let ids: BTreeSet<RecordId> = unfinished
+        .filter(is_affected)
+        .map(|record| record.id)
+        .collect();
+    examine(session, &ids, report).await?;
+    for one in &mut report.payments {
+        one.is_set_aside = ids.contains(&one.record.id);
+    }
+    Ok(())
+}
+
+/// Adds the findings of live reconciliation in the report's time, and returns their records. Those
+/// before `start` are only listed.
+fn findings(
+    snapshot: &Snapshot,
+    start: Option<Instant>,
+    report: &mut Report,
+) -> BTreeSet<RecordId> {
+    let start = start.map_or(report.range.from, |start| start.max(report.range.from));
+    let mut ids = BTreeSet::new();
     for summary in &snapshot.live {
         let is_compared = summary.status == Status::Compared
-            && summary
-                .compared
-                .is_some_and(|window| window.from <= report.range.from);
+            && summary.compared.is_some_and(|window| window.from <= start);
         if !is_compared {
             let from = summary.compared.map_or_else(
                 || "none were".to_owned(),
@@ -193,6 +233,14 @@ fn findings(snapshot: &Snapshot, report: &mut Report) -> Vec<RecordId> {
             .iter()
             .filter(|finding| covers(report.range, finding.at))
         {
+            let sentence = format!(
+                "Charge {} at {}: {}.",
+                finding.charge, finding.provider, finding.detail
+            );
+            if finding.at < start {
+                report.earlier.push(sentence);
+                continue;
+            }
             ids.extend(finding.record.clone());
             // An unrecorded or second charge of a known record shows in that record's own look-up.
             let is_examined = finding.record.is_some()
@@ -201,10 +249,7 @@ fn findings(snapshot: &Snapshot, report: &mut Report) -> Vec<RecordId> {
                     FindingKind::NotRecorded | FindingKind::ChargedTwice
                 );
             if !is_examined {
-                report.problems.push(format!(
-                    "Charge {} at {}: {}.",
-                    finding.charge, finding.provider, finding.detail
-                ));
+                report.problems.push(sentence);
             }
         }
     }
@@ -236,14 +281,19 @@ async fn examine(
             Basis::Saved,
         )
         .await;
-        for facts in looked_up.into_iter().map(LookedUp::into_current) {
+        let current: Vec<RecordFacts> = looked_up.into_iter().map(LookedUp::into_current).collect();
+        let records: Vec<&Record> = current.iter().map(|facts| &facts.detail.record).collect();
+        let names = session.store.names_of(&records).await?;
+        for (facts, names) in current.into_iter().zip(names) {
             if has_several_charges(&facts) {
                 Box::pin(add_refunds(session, &facts.detail.record.id, report)).await?;
             }
             let outcome = Outcome::of(&facts, &session.context);
             report.payments.push(Affected {
                 record: facts.detail.record,
+                names,
                 outcome,
+                is_set_aside: false,
             });
         }
     }
@@ -303,21 +353,26 @@ async fn add_refunds(
     Ok(())
 }
 
-async fn changes_before(
-    session: &Session,
-    snapshot: &Snapshot,
-    report: &Report,
-) -> Vec<ChangeEvent> {
-    let Some(affected) = report.affected_from_to() else {
-        return Vec::new();
+/// Adds the deploys and other changes, of the database and of `[changes]`, from an hour before the incident.
+async fn add_changes(session: &Session, snapshot: &Snapshot, report: &mut Report) {
+    if let Some(why) = snapshot.changes.why_not() {
+        report
+            .limits
+            .push(format!("Deploys and other changes are not listed: {why}"));
+    }
+    let failures = snapshot.remarks.iter();
+    let failures = failures.filter(|remark| remark.starts_with(CHANGES_FAILED));
+    report.limits.extend(failures.cloned());
+    let Some(incident) = report.incident() else {
+        return;
     };
-    let before = Window {
-        from: CHANGES_BEFORE.before(affected.from),
-        to: affected.from,
+    let period = Window {
+        from: CHANGES_BEFORE.before(incident.from),
+        to: report.range.to,
     };
     let mut changes = session
         .store
-        .changes_since(before.from)
+        .changes_since(period.from)
         .await
         .unwrap_or_default();
     for change in snapshot.changes.value().into_iter().flatten() {
@@ -325,7 +380,7 @@ async fn changes_before(
             changes.push(change.clone());
         }
     }
-    changes.retain(|change| covers(before, change.at) && !monitor::cause::is_routine(change));
+    changes.retain(|change| covers(period, change.at) && !monitor::cause::is_routine(change));
     changes.sort_by_key(|change| change.at);
-    changes
+    report.changes = changes;
 }

@@ -7,6 +7,7 @@ use tokio::sync::Mutex;
 
 use super::executor::{EvidenceStorage, Executed, FinalCheck, not_sent, stored_copy};
 use super::find_charge::find_for_ticket;
+use super::inquiry::{self, Inquiry};
 use super::poller::StoreSlot;
 use super::refunds::{self, OtherCustomers};
 use super::session::Session;
@@ -25,6 +26,7 @@ use payments::time::Instant;
 use store::postgres::PgStore;
 use triage::candidates::Candidate;
 use triage::case::Case;
+use triage::inquiry::CaseLookUp;
 use triage::others::Other;
 use triage::refunds::Refunds;
 use triage::search_term::SearchTerm;
@@ -120,6 +122,39 @@ impl Worker {
     /// Reads everything that the database holds about the order of a record.
     pub async fn case(&self, id: &RecordId) -> Result<Option<Box<Case>>, StoreError> {
         self.store()?.case(id).await
+    }
+
+    /// Asks the providers about every payment of a record's order. Nothing is stored.
+    pub async fn look_up_case(&self, id: &RecordId) -> Result<CaseLookUp, StoreError> {
+        let store = self.store()?;
+        let Some(mut inquiry) = Inquiry::read(&store, std::slice::from_ref(id)).await? else {
+            return Ok(CaseLookUp::default());
+        };
+        let inquiries = std::slice::from_mut(&mut inquiry);
+        let operator = &self.context.operator;
+        inquiry::look_up(
+            &store,
+            &self.providers,
+            operator,
+            inquiries,
+            &mut Vec::new(),
+        )
+        .await;
+        let zone = match inquiry.case.began_at() {
+            // Without the zone, the reply names its day in UTC and says so.
+            Some(at) => store.shop_zone(at).await.unwrap_or_default(),
+            None => None,
+        };
+        let keys = inquiry.keys.into_iter();
+        Ok(CaseLookUp {
+            evidence: keys.map(|key| (key.id, key.asked)).collect(),
+            zone,
+        })
+    }
+
+    /// Finds the payments of a record's customer.
+    pub async fn payments_of_customer(&self, id: &RecordId) -> Result<Vec<Candidate>, StoreError> {
+        self.store()?.payments_of_customer(id).await
     }
 
     /// Finds other customers who were affected by the same cause.

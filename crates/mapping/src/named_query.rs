@@ -40,6 +40,8 @@ pub enum NamedQuery {
     Timeline,
     /// Any id a person may have.
     Find,
+    /// The order numbers and customers of some payments.
+    Names,
     /// Payments of an amount within a time.
     FindPaid,
     /// The payments that a provider's charges belong to.

@@ -9,6 +9,7 @@ use super::sql::literal;
 use super::statement::Checked;
 use super::{Kind, Relation, Schema};
 use monitor::store_error::StoreError;
+use payments::time::Instant;
 
 /// A row counts as dated in the future from this many seconds on. Every zone differs from its neighbours by more.
 const AHEAD: i64 = 600;
@@ -55,6 +56,25 @@ pub(crate) fn of_team(schema: &Schema) -> String {
         Some(bound) => bound.zone(),
         None => server_zone(schema),
     }
+}
+
+/// Returns the name of the team's zone, and the seconds by which it was ahead of UTC at a time.
+pub async fn of_shop(
+    schema: &Schema,
+    at: Instant,
+    reading: &mut impl Database,
+) -> Result<(String, i32), StoreError> {
+    let select = format!(
+        "SELECT jsonb_build_array(z.name, extract(epoch FROM (z.at AT TIME ZONE z.name) - (z.at AT TIME ZONE 'UTC'))::bigint) AS zone \
+         FROM (SELECT {}::text AS name, to_timestamp({}) AS at) z",
+        of_team(schema),
+        at.timestamp()
+    );
+    let checked = Checked::written("the shop's time zone", select, "");
+    let document = reading.fetch_generated(&checked).await?;
+    serde_json::from_value(document).map_err(|error| StoreError::CannotAnswer {
+        why: format!("the shop's time zone could not be read: {error}"),
+    })
 }
 
 /// An expression for the zone of the timestamps in a table that `[finish]` writes.

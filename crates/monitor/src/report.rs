@@ -1,5 +1,7 @@
 //! The facts of an incident report: which payments were affected, how each ended, and who did what.
 
+mod incident;
+
 use std::collections::BTreeMap;
 
 use guard::log::LogEntry;
@@ -8,6 +10,7 @@ use guard::record_facts::RecordFacts;
 use payments::evidence::{Absence, ChargeOwner, Class, LookupOutcome, Observed, OrderSearch};
 use payments::ids::{ProviderRef, RecordId};
 use payments::money::Money;
+use payments::names::PaymentNames;
 use payments::payment::PaymentStatus;
 use payments::policy::Context;
 use payments::query::Window;
@@ -17,6 +20,8 @@ use payments::time::Instant;
 
 use crate::snapshot::ChangeEvent;
 use crate::survey::{Share, Standing};
+
+pub use incident::widened;
 
 /// The state of an affected payment, after it was read again and looked up.
 #[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
@@ -62,6 +67,14 @@ impl Outcome {
 
     pub fn is_settled(self) -> bool {
         matches!(self, Self::Paid | Self::NotPaid)
+    }
+
+    /// Whether it is unfinished and took no money, as happens on any day.
+    pub fn is_without_money(self) -> bool {
+        matches!(
+            self,
+            Self::Open(Standing::Declined | Standing::Abandoned | Standing::NoCharge)
+        )
     }
 
     /// Compares a record with its newest look-up.
@@ -119,7 +132,17 @@ impl Outcome {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Affected {
     pub record: Record,
+    pub names: PaymentNames,
     pub outcome: Outcome,
+    /// Whether live reconciliation has found no money for it, so that it raises no alarm.
+    pub is_set_aside: bool,
+}
+
+impl Affected {
+    /// Whether it keeps the incident open. A checkout that was given up needs no action.
+    pub fn is_open(&self) -> bool {
+        !(self.outcome.is_settled() || (self.is_set_aside && self.outcome.is_without_money()))
+    }
 }
 
 /// A duplicate charge that has not been refunded.
@@ -149,12 +172,14 @@ pub struct Report {
     pub made_at: Instant,
     /// The affected payments, oldest first.
     pub payments: Vec<Affected>,
-    /// The changes shortly before the first affected payment.
+    /// The changes from shortly before the incident until the end of the report.
     pub changes: Vec<ChangeEvent>,
     pub work: Vec<Work>,
     pub refunds: Vec<RefundOwed>,
     /// Problems other than those of `payments` and `refunds`. Any of them keeps the incident open.
     pub problems: Vec<String>,
+    /// Findings of live reconciliation from before the incident. They do not keep it open.
+    pub earlier: Vec<String>,
     /// What the report could not cover.
     pub limits: Vec<String>,
 }
@@ -166,16 +191,20 @@ impl Report {
     }
 
     pub fn open(&self) -> impl Iterator<Item = &Affected> {
-        self.payments.iter().filter(|one| !one.outcome.is_settled())
+        self.payments.iter().filter(|one| one.is_open())
     }
 
-    /// Returns the times at which the first and the last affected payment were created.
-    pub fn affected_from_to(&self) -> Option<Window> {
-        let times = || self.payments.iter().map(|one| one.record.created_at);
-        Some(Window {
-            from: times().min()?,
-            to: times().max()?,
-        })
+    /// Returns the times at which the first and the last payment of the incident were created. A stray
+    /// payment from hours before or after it is covered, and does not move them.
+    pub fn incident(&self) -> Option<Window> {
+        let times = |is_wanted: fn(&Affected) -> bool| -> Vec<Instant> {
+            let wanted = self.payments.iter().filter(|one| is_wanted(one));
+            wanted.map(|one| one.record.created_at).collect()
+        };
+        incident::period(
+            times(|one| !one.outcome.is_without_money()),
+            &times(|_| true),
+        )
     }
 
     /// Returns the time at which the last affected payment was finished, once the incident is closed.

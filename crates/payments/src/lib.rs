@@ -14,6 +14,7 @@ pub mod links;
 pub mod live;
 pub mod mask;
 pub mod money;
+pub mod names;
 pub mod payment;
 pub mod policy;
 pub mod query;

@@ -5,10 +5,12 @@ use std::collections::BTreeSet;
 
 use guard::log::LogEntry;
 use guard::saved_plan::SavedStep;
+use monitor::backlog::MOST_ROWS;
 use monitor::snapshot::ChangeEvent;
 use monitor::store_error::StoreError;
 use payments::ids::{LogId, PlanHash};
 use payments::query::Window;
+use payments::record::Record;
 use payments::time::Instant;
 use serde_json::{Value, json};
 
@@ -75,6 +77,19 @@ impl PgStore {
             return Err(StoreError::TimedOut { what });
         }
         Ok(actions)
+    }
+
+    /// Returns every unfinished payment, also those that live reconciliation has set aside.
+    pub async fn unfinished_payments(&self) -> Result<Vec<Record>, StoreError> {
+        let given = [
+            Given::int(MOST_ROWS),
+            Given::Int(0),
+            Given::json(&Value::Null),
+        ];
+        match self.ask(NamedQuery::Unknown, &given).await {
+            Err(StoreError::CannotAnswer { .. }) => Ok(Vec::new()),
+            read => Ok(read?.0),
+        }
     }
 
     /// Returns the deploys and other changes since a time.

@@ -23,8 +23,6 @@ use payments::rule::Breach;
 use payments::settlement::{Break, Report};
 use payments::terms::KeyOwner;
 use payments::timeline::TimelineEntry;
-use triage::candidates::Candidate;
-use triage::others::Other;
 
 pub use column::Field;
 pub(super) use lists::{Line, RatesLine, pulses, set_aside};
@@ -51,7 +49,6 @@ rows! {
     }
     KeyOwner { provider_key, id: "key", order: "order_id" }
     Lease { until: "lease_until", holder: "lease_holder" }
-    Candidate { id: "key", order: "order_id", payment: "payment_id", why, money: "amount", at, matched: "why" }
     PaymentRow { id: "key", payment: "payment_id", order: "order_id", method, account, provider_ref, state, money: "amount", created_at }
     RowMatch { charge: "nth", tie, row, recorded_refunds, placement }
     RowGroup { method, account, is_recent, oldest_unfinished }
@@ -63,7 +60,6 @@ rows! {
     Recoverer { last_at, last_what, next_at }
     Offender { scope, route, key, conflicts, mismatches, last_at }
     Escalation { id, owner, by, at, note }
-    Other { id, order: "order_id", provider_ref: "ref", at, at_risk: "amount", what }
     TimelineEntry { at, lane, what, detail, reference: "ref", money: "amount" }
     Breach {
         scope, key, order: "order_id", payment: "payment_id", reference: "ref", money: "amount", at, detail

@@ -2,8 +2,11 @@
 
 use serde::{Deserialize, Serialize};
 
+use crate::case::is_keyless;
+use crate::zone::{ShopZone, local};
 use payments::ids::{OrderId, PaymentId, RecordId};
 use payments::money::Money;
+use payments::names::PaymentNames;
 use payments::time::Instant;
 
 /// The maximum number of candidates that are listed for one search term. There may be more, also in
@@ -23,6 +26,70 @@ pub struct Candidate {
     pub at: Option<Instant>,
     /// The kind of match.
     pub matched: Matched,
+    #[serde(flatten)]
+    pub names: PaymentNames,
+}
+
+impl Candidate {
+    /// The order as a customer would name it.
+    pub fn order_number(&self) -> Option<&OrderId> {
+        self.names.order_code.as_ref().or(self.order.as_ref())
+    }
+
+    /// Whether it was found as the order that customers know by this text.
+    pub fn is_order_numbered(&self, text: &str) -> bool {
+        let bare = |text: &str| text.trim().trim_start_matches('#').to_lowercase();
+        let number = self.order_number().map(|number| bare(number.as_str()));
+        self.why == "order" && number == Some(bare(text))
+    }
+
+    /// Whether it was found by the id of a payment, order or customer row, which customers do not see.
+    pub fn is_found_by_row_id(&self, text: &str) -> bool {
+        ["order", "payment", "customer"].contains(&self.why.as_str())
+            && !self.is_order_numbered(text)
+    }
+
+    /// Whether its scope and key are those of an idempotency record.
+    pub fn has_record(&self) -> bool {
+        !is_keyless(&self.id)
+    }
+
+    /// Returns the reason why it may be another customer's payment. `asked` is the search text.
+    pub fn weakness(&self, asked: &str) -> Option<&'static str> {
+        let is_number = asked.trim().bytes().all(|byte| byte.is_ascii_digit());
+        match self.matched {
+            Matched::Id
+                if is_number
+                    && self.names.order_code.is_some()
+                    && self.is_found_by_row_id(asked) =>
+            {
+                Some("That is no order number, and only an internal id equals it")
+            }
+            Matched::Word => Some("A word of the message matches, but may mean something else"),
+            Matched::Amount => Some("Matched by amount and date only"),
+            Matched::Hint if self.why != "e-mail" => {
+                Some("Matched by card digits, which many cards share")
+            }
+            Matched::Id | Matched::Hint => None,
+        }
+    }
+}
+
+/// Formats the payments of one customer for a table: order, amount, time and status.
+pub fn customer_rows(payments: &[Candidate], zone: Option<&ShopZone>) -> Vec<[String; 4]> {
+    let row = |one: &Candidate| {
+        let at = one
+            .at
+            .map(|at| local(zone, at).0.format("%Y-%m-%d %H:%M").to_string());
+        [
+            one.order_number().map(ToString::to_string),
+            one.money.as_ref().map(ToString::to_string),
+            at,
+            one.names.status.clone(),
+        ]
+        .map(|cell| cell.unwrap_or_else(|| "-".to_owned()))
+    };
+    payments.iter().map(row).collect()
 }
 
 #[derive(Debug, Clone, Copy, PartialEq, Eq, Serialize, Deserialize)]
@@ -35,7 +102,7 @@ pub enum Matched {
     /// By an amount and a day. The payment may be another customer's, so the operator has to
     /// choose.
     Amount,
-    /// By an e-mail address or the last four digits of a card. Anyone can quote these, so the
+    /// By an e-mail address or the last four digits of a card. Neither names an order, so the
     /// operator has to choose.
     Hint,
 }

@@ -11,6 +11,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::next::Next;
 use crate::verdict::Verdict;
+use crate::zone::ShopZone;
 use payments::calibration::Calibration;
 use payments::evidence::{Class, DisputeState, Refund, RefundVisibility};
 use payments::ids::{
@@ -86,6 +87,9 @@ pub struct Case {
     /// The look-ups that were made for this answer, if any were asked for.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub lookup: Option<LookupSummary>,
+    /// The zone in which the reply names a day. Without one it is UTC.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub zone: Option<ShopZone>,
 }
 
 /// A payment of another order of the same customer, and the verdict on that order.
@@ -192,6 +196,9 @@ pub struct PaymentRow {
     /// The status of such an order, as the application writes it.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub order_status: Option<String>,
+    /// Whether its status says that it is authorised, and its order was placed on that hold.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub holds_order: bool,
     /// The namespace of its key.
     pub scope: Option<Scope>,
     /// The key it was made under.
@@ -486,6 +493,12 @@ impl Case {
         links.flatten().collect()
     }
 
+    /// The time of its first payment, or else the time at which it was read.
+    pub fn began_at(&self) -> Option<Instant> {
+        let rows = self.payments.iter().flatten();
+        rows.filter_map(|row| row.created_at).min().or(self.now)
+    }
+
     /// The keys of its payments and records, each once.
     pub fn keys(&self) -> BTreeSet<RecordId> {
         let payments = self
@@ -564,7 +577,7 @@ pub fn money(amount: Option<i64>, currency: Option<&String>) -> Option<Money> {
 }
 
 /// Whether the id stands for a payment that has no idempotency key.
-pub(crate) fn is_keyless(id: &RecordId) -> bool {
+pub fn is_keyless(id: &RecordId) -> bool {
     id.scope.as_str() == "payment"
 }
 

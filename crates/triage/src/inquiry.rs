@@ -28,6 +28,13 @@ use payments::record::{RecordDetail, RecordStatus};
 use payments::recovery::{self, NotFound, Refused, Step, not_found, unprovable_absence};
 use payments::time::{Instant, Seconds};
 
+/// The look-ups that were made when a ticket was opened, and the zone for its reply.
+#[derive(Debug, Clone, Default, PartialEq, Eq, serde::Serialize, serde::Deserialize)]
+pub struct CaseLookUp {
+    pub evidence: Vec<(RecordId, Vec<Evidence>)>,
+    pub zone: Option<crate::zone::ShopZone>,
+}
+
 /// The record and the look-ups of one key of a case.
 #[derive(Debug, Clone, Copy)]
 pub struct KeyFile<'a> {

@@ -16,3 +16,4 @@ pub mod reply;
 pub mod search_term;
 pub mod sequence;
 pub mod verdict;
+pub mod zone;

@@ -16,6 +16,9 @@ pub struct Other {
     /// have.
     pub id: Option<RecordId>,
     pub order: Option<OrderId>,
+    /// The order number that customers quote, for the screen.
+    #[serde(skip)]
+    pub order_code: Option<OrderId>,
     /// The provider id of the charge.
     pub provider_ref: Option<ProviderRef>,
     pub at: Instant,

@@ -32,7 +32,9 @@ pub fn customer(case: &Case, triage: &Triage, language: &Language) -> String {
     language.say(
         message,
         paid(case, triage).filter(|paid| names_money && has_known_minor_units(paid)),
-        first.filter(|_| names_money),
+        first
+            .filter(|_| names_money)
+            .and_then(|at| language.day(at, case.zone.as_ref())),
     )
 }
 
@@ -185,6 +187,28 @@ fn paid(case: &Case, triage: &Triage) -> Option<Money> {
         minor: left,
         ..taken
     })
+}
+
+/// Returns what support asks of payments on-call, if the next step is theirs.
+pub fn request_for_on_call(triage: &Triage) -> Option<String> {
+    let request = match triage.next {
+        Next::RefundOne => "Please refund the charge too many",
+        Next::Resume => "Please resume the payment",
+        Next::Escalate => "Please look into it",
+        Next::TellCustomer | Next::Lookup | Next::Wait => return None,
+    };
+    let subject = triage
+        .order_labels()
+        .map_or_else(|| "a payment".to_owned(), |order| format!("order {order}"));
+    let refunds = triage.to_refund();
+    let refunds: Vec<String> = refunds
+        .map(|one| format!(", {} ({})", one.charge, one.money))
+        .collect();
+    Some(format!(
+        "A customer asks about {subject}: {}. {request}{}.",
+        triage.verdict.as_str(),
+        refunds.concat()
+    ))
 }
 
 /// Returns the summary for engineering, with UTC times, provider ids and the command that repeats

@@ -22,10 +22,13 @@ mod words;
 pub use amount::AskedAmount;
 pub use day::Span;
 use tidy::tidy;
-use words::{Word, words};
+use words::{Word, numbers, words};
 
 /// The most words that are also searched for in other spellings.
 const MOST_RESPELLED: usize = 3;
+
+/// The most terms that are named as not used.
+const MOST_UNUSED: usize = 8;
 
 #[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
@@ -119,13 +122,19 @@ pub struct SearchTerms {
     respelling: Option<String>,
     /// An id whose other spellings could not be looked for in time.
     skipped: Option<String>,
+    /// The id or hint that is being looked for.
+    searched: Option<String>,
+    /// The numbers, ids and hints of the text that have found nothing so far.
+    unused: Vec<String>,
+    /// Whether the text is more than one word.
+    is_sentence: bool,
 }
 
 impl SearchTerms {
     /// Extracts the search terms of a text. `now` is needed for words such as "yesterday".
     pub fn from_text(text: &str, now: Instant) -> Self {
         let text = text.trim();
-        let (hints, plain) = hint::hints(&tidy(text));
+        let (mut hints, plain) = hint::hints(&tidy(text));
         let (spans, rest) = day::spans(&plain, now);
         let dated = rest != plain;
         let (amounts, rest) = amount::amounts(&rest);
@@ -133,6 +142,30 @@ impl SearchTerms {
         let paid = (!given.amounts.is_empty()).then(|| SearchTerm::Paid(given.clone()));
         // A day or an amount is not an id. An order with that number would be somebody else's.
         let words = words(&rest, &tidy(text));
+        let mut ignored = numbers(&rest);
+        ignored.retain(|number| words.iter().all(|word| word.text != *number));
+        // Beside an amount, four digits may be those of a card.
+        if paid.is_some() && hints.is_empty() {
+            hints.extend(
+                ignored
+                    .iter()
+                    .find(|number| number.len() == 4)
+                    .map(|&digits| digits.to_owned()),
+            );
+        }
+        let with_digit = words.iter().map(|word| word.text.as_str());
+        let with_digit = with_digit.filter(|word| word.contains(char::is_numeric));
+        let mut unused: Vec<String> = Vec::new();
+        for term in hints
+            .iter()
+            .map(String::as_str)
+            .chain(with_digit)
+            .chain(ignored)
+        {
+            if unused.len() < MOST_UNUSED && unused.iter().all(|known| known != term) {
+                unused.push(term.to_owned());
+            }
+        }
         let new = words.iter().filter(|word| word.text != text);
         let ids = new.map(|word| SearchTerm::Id(word.text.clone()));
         // Of a message's words, those with a digit are the likelier ids.
@@ -152,13 +185,37 @@ impl SearchTerms {
             current: None,
             respelling: None,
             skipped: None,
+            searched: Some(text.to_owned()),
+            unused,
+            is_sentence: text.contains(char::is_whitespace),
             given: Some(given),
         }
     }
 
-    /// Marks a result as uncertain if a word found it but its amount or day differs from the
-    /// text's.
-    pub fn check(&self, found: Vec<Candidate>) -> Vec<Candidate> {
+    /// Judges the results of the current term. An order's number wins over equal row ids.
+    pub fn check(&mut self, mut found: Vec<Candidate>) -> Vec<Candidate> {
+        if let Some(term) = &self.searched
+            && found.iter().any(|one| one.is_order_numbered(term))
+        {
+            found.retain(|one| !one.is_found_by_row_id(term));
+        }
+        let found = self.mark_uncertain(found);
+        if !found.is_empty() {
+            let (is_whole, searched) = (self.tried == 0, self.searched.as_ref());
+            self.unused
+                .retain(|term| !is_whole && Some(term) != searched);
+        }
+        found
+    }
+
+    /// The numbers, ids, card digits and addresses of the text on which no result rests.
+    pub fn unused(&self) -> &[String] {
+        &self.unused
+    }
+
+    /// Marks a result as uncertain if a word found it that may mean something else, or if its amount
+    /// or day differs from the text's.
+    fn mark_uncertain(&self, found: Vec<Candidate>) -> Vec<Candidate> {
         let Some(given) = &self.given else {
             return found;
         };
@@ -173,13 +230,17 @@ impl SearchTerms {
             };
             amount && (!self.dated || one.at.is_none_or(inside))
         };
+        let is_named_by = |word: &Word, one: &Candidate| {
+            let is_number = self.is_sentence && word.text.bytes().all(|byte| byte.is_ascii_digit());
+            word.names(&one.why) && !(is_number && one.is_found_by_row_id(&word.text))
+        };
         let mark = |one: Candidate| match one.matched {
             Matched::Id
                 if !fits(&one)
                     || self
                         .current
                         .as_ref()
-                        .is_some_and(|word| !word.names(&one.why)) =>
+                        .is_some_and(|word| !is_named_by(word, &one)) =>
             {
                 Candidate {
                     matched: Matched::Word,
@@ -217,6 +278,12 @@ impl SearchTerms {
             SearchTerm::Respelled(id) => word(id).map(Word::respelled),
             SearchTerm::Hint(_) | SearchTerm::Paid(_) => None,
         };
+        self.searched = match &term {
+            SearchTerm::Id(text) | SearchTerm::Respelled(text) | SearchTerm::Hint(text) => {
+                Some(text.clone())
+            }
+            SearchTerm::Paid(_) => None,
+        };
         self.respelling = match &term {
             SearchTerm::Respelled(id) => Some(id.clone()),
             SearchTerm::Id(_) | SearchTerm::Hint(_) | SearchTerm::Paid(_) => None,
@@ -242,6 +309,11 @@ impl SearchTerms {
              Type it as it is stored, or create the indexes that unstuck doctor suggests."
         ))
     }
+}
+
+/// Says which terms the results do not rest on, if there are any.
+pub fn unused_sentence(terms: &[String]) -> Option<String> {
+    (!terms.is_empty()).then(|| format!("Not used to find this: {}.", terms.join(", ")))
 }
 
 /// Returns the ids that a text may contain. A single word counts as an id.

@@ -34,6 +34,7 @@ fn feature_of_query(query: &str) -> Option<&'static str> {
         "get_sent_names" => "look-ups by reference or order code",
         "get_paid" => "the check that the provider account has your payments",
         "get_evidence" => "stored look-ups",
+        "get_names" => "order numbers and customers",
         "get_find" => "search by id",
         "get_find_paid" => "search by amount",
         "get_case" => "triage",

@@ -5,9 +5,10 @@ use crate::cli::out::Failure;
 use engine::clock;
 use monitor::store_error::StoreError;
 use payments::ids::RecordId;
+use payments::mask::Masks;
 use store::postgres::PgStore;
 use triage::candidates::{Candidate, MOST_CANDIDATES, Matched};
-use triage::search_term::SearchTerms;
+use triage::search_term::{SearchTerms, unused_sentence};
 
 /// The most orders of one customer that one verdict covers.
 pub const MOST_ORDERS: usize = 10;
@@ -19,7 +20,8 @@ pub(super) enum Refused {
     /// Nothing matches as it was typed, and other spellings could not be searched for.
     NoExactMatch(String),
     /// Several records match, so the user must choose.
-    Several(Vec<Candidate>),
+    /// The second list has the terms that were not used.
+    Several(Vec<Candidate>, Vec<String>),
     /// The search could not be completed.
     NotKnown(String),
 }
@@ -35,10 +37,10 @@ impl Refused {
                  week. With --lookup, an id that is not in the database is looked up at the \
                  provider."
             ),
-            Self::Several(candidates) => {
+            Self::Several(candidates, _) => {
                 let s = if candidates.len() == 1 { "" } else { "s" };
                 format!(
-                    "{} candidate{s} found. Choose one by its key and --scope:",
+                    "{} candidate{s} found. Choose one with its command:",
                     candidates.len()
                 )
             }
@@ -49,7 +51,15 @@ impl Refused {
     /// Returns the possible matches.
     pub(super) fn candidates(&self) -> &[Candidate] {
         match self {
-            Self::Several(candidates) => candidates,
+            Self::Several(candidates, _) => candidates,
+            Self::Nothing(_) | Self::NoExactMatch(_) | Self::NotKnown(_) => &[],
+        }
+    }
+
+    /// Returns the terms of the search text on which the candidates do not rest.
+    pub(super) fn unused(&self) -> &[String] {
+        match self {
+            Self::Several(_, unused) => unused,
             Self::Nothing(_) | Self::NoExactMatch(_) | Self::NotKnown(_) => &[],
         }
     }
@@ -58,6 +68,7 @@ impl Refused {
     pub(super) fn into_failure(self) -> Failure {
         let mut message = vec![self.why()];
         message.extend(self.candidates().iter().map(candidate));
+        message.extend(unused_sentence(self.unused()));
         if self
             .candidates()
             .iter()
@@ -70,7 +81,7 @@ impl Refused {
             );
         }
         match self {
-            Self::Nothing(_) | Self::Several(_) => Failure::finding(message.join("\n")),
+            Self::Nothing(_) | Self::Several(..) => Failure::finding(message.join("\n")),
             Self::NoExactMatch(_) | Self::NotKnown(_) => Failure::not_known(message.join("\n")),
         }
     }
@@ -78,7 +89,7 @@ impl Refused {
 
 /// Formats the command that selects a candidate, with the details that distinguish it.
 fn candidate(one: &Candidate) -> String {
-    let order = one.order.as_ref().map_or("-", |order| order.as_str());
+    let order = one.order_number().map_or("-", |order| order.as_str());
     let money = one
         .money
         .as_ref()
@@ -87,12 +98,16 @@ fn candidate(one: &Candidate) -> String {
         .at
         .map(|at| at.format(", %Y-%m-%d %H:%MZ").to_string())
         .unwrap_or_default();
-    let (key, scope) = (
-        shell_argument(one.id.key.as_str()),
-        shell_argument(one.id.scope.as_str()),
-    );
+    let name = match &one.names.order_code {
+        Some(code) if !one.has_record() => shell_argument(code.as_str()),
+        Some(_) | None => format!(
+            "{} --scope {}",
+            shell_argument(one.id.key.as_str()),
+            shell_argument(one.id.scope.as_str())
+        ),
+    };
     format!(
-        "  unstuck triage {key} --scope {scope}   order {order}, {money}{at}, matched by {}",
+        "  unstuck triage {name}   order {order}, {money}{at}, matched by {}",
         one.why
     )
 }
@@ -105,17 +120,23 @@ enum Read {
 }
 
 /// Finds the matching records, one for each order. Every search term is tried, in the order of
-/// [`SearchTerms`].
+/// [`SearchTerms`]. `unused` gets those on which the result does not rest, masked.
 pub(super) async fn find(
     store: &PgStore,
     what: &str,
     scope: Option<&str>,
+    unused: &mut Vec<String>,
 ) -> Result<Vec<RecordId>, Refused> {
-    let (mut candidates, read) = candidates(store, what, scope).await?;
-    // A key with its scope is how a candidate is chosen. As a number, it may also be another row's order or customer.
-    let has_that_key = |one: &Candidate| one.id.key.as_str() == what;
-    if scope.is_some() && candidates.iter().any(has_that_key) {
-        candidates.retain(has_that_key);
+    let mut trail = SearchTerms::from_text(what, clock::now().0);
+    let (candidates, read) = candidates(store, &mut trail, what, scope).await?;
+    if !candidates.is_empty() {
+        let mut masks = Masks::default();
+        unused.extend(
+            trail
+                .unused()
+                .iter()
+                .map(|term| masks.hide(term).into_owned()),
+        );
     }
     if candidates.is_empty()
         && let Err(warning) = store.sees_all_rows().await
@@ -124,27 +145,33 @@ pub(super) async fn find(
             "it is not certain whether anything matches {what:?}. {warning}"
         )));
     }
-    choose(candidates, read, what)
+    choose(candidates, read, what, unused)
 }
 
 async fn candidates(
     store: &PgStore,
+    trail: &mut SearchTerms,
     what: &str,
     scope: Option<&str>,
 ) -> Result<(Vec<Candidate>, Read), Refused> {
-    let mut trail = SearchTerms::from_text(what, clock::now().0);
     let mut found: Vec<Candidate> = Vec::new();
     let mut read = Read::Whole;
     while let Some(clue) = trail.next(found.len()) {
-        let page = match store.find(&clue).await {
-            Ok(page) => trail.check(page),
+        let mut page = match store.find(&clue).await {
+            Ok(page) => page,
             Err(StoreError::TimedOut { .. }) if trail.skip_after_timeout() => continue,
             Err(error) => return Err(Refused::NotKnown(error.to_string())),
         };
         if page.len() >= MOST_CANDIDATES {
             read = Read::Cut;
         }
-        for one in page {
+        // A key with its scope is how a candidate is chosen. As a number, it may also be another row's order or customer.
+        let is_chosen =
+            |one: &Candidate| one.id.key.as_str() == what && Some(one.id.scope.as_str()) == scope;
+        if page.iter().any(is_chosen) {
+            page.retain(is_chosen);
+        }
+        for one in trail.check(page) {
             let wanted = scope.is_none_or(|scope| one.id.scope.as_str() == scope);
             // Two words of one sentence may name the same purchase.
             if wanted && !found.iter().any(|known| known.id == one.id) {
@@ -169,13 +196,19 @@ pub(super) fn choose_for_charge(
         candidates.iter().filter(is_wanted).cloned().collect(),
         Read::Whole,
         what,
+        &[],
     )
 }
 
 /// The records of one order, or of all orders of one customer, form one case. Scopes are never
 /// mixed. An amount, a date or a word identifies nobody, so the user must choose even if there is
 /// only one match.
-fn choose(candidates: Vec<Candidate>, read: Read, what: &str) -> Result<Vec<RecordId>, Refused> {
+fn choose(
+    candidates: Vec<Candidate>,
+    read: Read,
+    what: &str,
+    unused: &[String],
+) -> Result<Vec<RecordId>, Refused> {
     let Some(first) = candidates.first().cloned() else {
         return Err(match read {
             Read::Whole => Refused::Nothing(what.to_owned()),
@@ -204,5 +237,5 @@ fn choose(candidates: Vec<Candidate>, read: Read, what: &str) -> Result<Vec<Reco
     if named && (orders.len() == 1 || (customer && orders.len() <= MOST_ORDERS)) {
         return Ok(orders.into_iter().map(|one| one.id.clone()).collect());
     }
-    Err(Refused::Several(candidates))
+    Err(Refused::Several(candidates, unused.to_vec()))
 }

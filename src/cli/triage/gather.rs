@@ -31,6 +31,8 @@ pub(super) struct Gathered {
     pub context: Context,
     /// A message for each look-up that failed or proved nothing.
     pub unanswered: Vec<String>,
+    /// The terms of the search text on which the case does not rest.
+    pub unused: Vec<String>,
 }
 
 impl Gathered {
@@ -79,7 +81,8 @@ pub(super) async fn gather(
     };
     let scope = args.scope.as_deref();
     let context = settings.context();
-    let (ids, charge) = match find(&store, what, scope).await {
+    let mut unused = Vec::new();
+    let (ids, charge) = match find(&store, what, scope, &mut unused).await {
         Err(no_match @ (Refused::Nothing(_) | Refused::NoExactMatch(_)))
             if asks && search != Search::Database =>
         {
@@ -98,6 +101,7 @@ pub(super) async fn gather(
                     providers,
                     context,
                     unanswered,
+                    unused,
                 });
             }
             let ids = choose_for_charge(&found.candidates, what, scope)?;
@@ -126,6 +130,10 @@ pub(super) async fn gather(
     }
     let (mut case, triage) = inquiry.answer(&context);
     case.lookup = asks.then(|| summarise(&inquiry, &case, &context));
+    if let Some(at) = case.began_at() {
+        // Without the zone, the reply names its day in UTC and says so.
+        case.zone = store.shop_zone(at).await.unwrap_or_default();
+    }
     Ok(Gathered {
         command: format!(
             "unstuck triage {} --scope {}",
@@ -139,6 +147,7 @@ pub(super) async fn gather(
         providers,
         context,
         unanswered,
+        unused,
     })
 }
 

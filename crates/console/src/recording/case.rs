@@ -9,14 +9,17 @@ use triage::case::Case;
 /// Removes free text from a response for the ticket screen.
 pub(super) fn mask_response(response: &mut TicketMsg) {
     match response {
-        TicketMsg::Found(_, Ok(candidates)) => {
+        TicketMsg::Found(_, Ok(candidates)) | TicketMsg::Customer(_, Ok(candidates)) => {
             for candidate in candidates {
                 candidate.why = matched(&candidate.why);
+                (candidate.names.email, candidate.names.customer_id) = (None, None);
             }
         }
         TicketMsg::Case(_, Ok(Some(case))) => of_case(case),
         TicketMsg::Found(_, Err(_))
         | TicketMsg::Case(_, Ok(None) | Err(_))
+        | TicketMsg::LookedUp(..)
+        | TicketMsg::Customer(_, Err(_))
         | TicketMsg::Others(..) => {}
     }
 }

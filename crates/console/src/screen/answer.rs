@@ -3,24 +3,29 @@
 
 use ratatui::layout::Rect;
 
-use crate::effect::Effect;
-use crate::keys::keymap::{RowCommand, TicketCommand};
+use super::ticket::Search;
+use crate::effect::{Effect, TicketWish};
+use crate::keys::keymap::{AppCommand, Command, RowCommand, TicketCommand};
 use crate::list::{Cursor as _, moved};
 use crate::out::Out;
 use crate::place::{Place, ScreenId};
 use crate::ui::widgets::panel::{last_row, scrolled};
 use crate::ui::widgets::rows::not_known;
 use crate::ui::{Canvas, Line};
-use crate::world::World;
+use crate::world::team::Seat;
+use crate::world::{Acting, World};
 use monitor::store_error::StoreError;
 use payments::ids::RecordId;
 use payments::time::{Instant, Now};
+use triage::candidates::Candidate;
 use triage::case::Case;
+use triage::inquiry::CaseLookUp;
 use triage::others::Other;
 use triage::reply;
 use triage::verdict::{Cause, Triage};
 
 mod charges;
+mod customer;
 mod files;
 mod judge;
 mod labels;
@@ -34,9 +39,31 @@ use others::Others;
 const MOST_RECORDS: usize = 25;
 
 #[derive(Debug, Default)]
+enum LookUp {
+    #[default]
+    NotStarted,
+    Running,
+    Done(CaseLookUp),
+    Failed(String),
+}
+
+impl LookUp {
+    fn result(&self) -> Option<&CaseLookUp> {
+        match self {
+            Self::Done(result) => Some(result),
+            Self::NotStarted | Self::Running | Self::Failed(_) => None,
+        }
+    }
+}
+
+#[derive(Debug, Default)]
 pub struct AnswerScreenState {
-    /// The search text, if the record was found through a search.
-    asked: Option<String>,
+    /// How a search found the record, if one did.
+    search: Search,
+    /// The look-up that was started when the ticket opened.
+    look_up: LookUp,
+    /// The payments of the same customer, once they were read.
+    customer: Option<Result<Vec<Candidate>, String>>,
     /// The case of the record that is open.
     answered: Option<Box<Answered>>,
     /// The error from the last attempt to read the case.
@@ -51,14 +78,61 @@ pub struct AnswerScreenState {
 
 impl AnswerScreenState {
     /// Resets the page for a record that was opened.
-    pub fn open(&mut self, id: &RecordId, asked: Option<String>) {
+    pub fn open(&mut self, id: &RecordId, search: Search) {
         let answered = self.answered.take().filter(|answered| answered.id == *id);
         *self = Self {
-            asked,
+            search,
             answered,
             language: self.language,
             ..Self::default()
         };
+    }
+
+    /// Starts the look-up of a ticket that was opened, and the search for its customer's payments.
+    pub fn ask_provider(&mut self, world: &World, id: RecordId) -> [Effect; 2] {
+        self.look_up = LookUp::Running;
+        self.judge_again(world);
+        [TicketWish::LookUp(id.clone()), TicketWish::Customer(id)].map(Effect::Ticket)
+    }
+
+    pub fn on_look_up(&mut self, world: &World, result: Result<CaseLookUp, StoreError>) {
+        self.look_up = result.map_or_else(|why| LookUp::Failed(why.to_string()), LookUp::Done);
+        self.judge_again(world);
+    }
+
+    pub fn on_customer(&mut self, payments: Result<Vec<Candidate>, StoreError>) {
+        self.customer = Some(payments.map_err(|why| why.to_string()));
+    }
+
+    /// Returns the reason why there is no reply to copy.
+    pub fn why_no_reply(&self) -> Option<&'static str> {
+        if self.others.is_some() {
+            None
+        } else if self.search.weakness.is_some() {
+            Some(
+                "There is no reply, because this may be another customer. Ask for the order number.",
+            )
+        } else {
+            matches!(self.look_up, LookUp::Running)
+                .then_some("There is no reply until the provider has responded.")
+        }
+    }
+
+    /// Whether the footer offers a key on this page.
+    pub fn offers(&self, world: &World, command: Command) -> bool {
+        if command == Command::App(AppCommand::Actions) {
+            return world.setup.team.seat == Seat::OnCall || world.setup.acting == Acting::On;
+        }
+        let is_about_reply = command == Command::App(AppCommand::Copy)
+            || command == Command::Ticket(TicketCommand::Language);
+        !is_about_reply || self.why_no_reply().is_none()
+    }
+
+    /// The name of the page: the order's number where there is one.
+    pub fn title(&self, id: &RecordId) -> String {
+        let mut orders = self.triage().into_iter().flat_map(|triage| &triage.orders);
+        let code = orders.find_map(|order| order.order_code.as_ref());
+        code.map_or_else(|| id.to_string(), |code| format!("order {code}"))
     }
 
     /// Returns the open record, or the one under the cursor in the list of other cases.
@@ -78,10 +152,11 @@ impl AnswerScreenState {
 
     /// Recomputes the verdict with the newest reads and look-ups.
     pub fn judge_again(&mut self, world: &World) {
+        let look_up = self.look_up.result();
         self.answered = self
             .answered
             .take()
-            .map(|old| Box::new(Answered::new(world, old.id, old.read, old.read_at)));
+            .map(|old| Box::new(Answered::new(world, old.id, old.read, old.read_at, look_up)));
     }
 
     pub fn on_case(
@@ -107,11 +182,17 @@ impl AnswerScreenState {
         let read_at = read.now.unwrap_or_else(|| world.db_now(now));
         let read = Case {
             found: vec![id.clone()],
-            asked: self.asked.clone().or(read.asked),
+            asked: self.search.text.clone().or(read.asked),
             ..*read
         };
         (self.answered, self.trouble) = (
-            Some(Box::new(Answered::new(world, id, read, read_at))),
+            Some(Box::new(Answered::new(
+                world,
+                id,
+                read,
+                read_at,
+                self.look_up.result(),
+            ))),
             None,
         );
         out
@@ -204,7 +285,12 @@ impl AnswerScreenState {
         let language = world.setup.team.languages.nth(self.language);
         match (command, &self.others, answered.triage.cause) {
             (TicketCommand::Facts, Some(others), _) => Effect::Copy(others.text()).into(),
-            (TicketCommand::Facts, None, _) => Effect::Copy(files::facts(answered, now)).into(),
+            (TicketCommand::Facts, None, _) => {
+                Effect::Copy(files::facts(answered, self.search.weakness, now)).into()
+            }
+            (TicketCommand::Export, None, _) if let Some(why) = self.why_no_reply() => {
+                Out::caution(why, now)
+            }
             (TicketCommand::Export, Some(others), _) => {
                 Effect::Export(others.sheet().files(now)).into()
             }
@@ -230,13 +316,7 @@ impl AnswerScreenState {
 
     fn lines(&self, world: &World, width: u16) -> Vec<Line> {
         match &self.answered {
-            Some(answered) => view::lines(
-                world,
-                answered,
-                self.trouble.as_deref(),
-                self.language,
-                width.into(),
-            ),
+            Some(answered) => view::lines(world, self, answered, width.into()),
             None => vec![not_known(
                 "the answer",
                 self.trouble.as_deref().unwrap_or("loading"),

@@ -1,5 +1,7 @@
 //! Tab 7, Ticket: a search box for whatever the customer provided, and the matching records.
 
+use std::collections::{BTreeMap, BTreeSet};
+
 use monitor::store_error::StoreError;
 use ratatui::layout::Rect;
 
@@ -12,14 +14,14 @@ use crate::tab::{Name, Screen};
 use crate::ui::widgets::panel::wrapped;
 use crate::ui::widgets::rows::{self, not_known, sentence};
 use crate::ui::widgets::table::Column;
-use crate::ui::{Canvas, Line, Role, Span};
+use crate::ui::{Canvas, Line, Role};
 use crate::world::World;
 use payments::ids::RecordId;
 use payments::text::wide::wrap;
 use payments::time::Instant;
 use payments::time::Now;
-use triage::candidates::{Candidate, MOST_CANDIDATES, Matched};
-use triage::search_term::SearchTerms;
+use triage::candidates::{Candidate, MOST_CANDIDATES};
+use triage::search_term::{SearchTerms, unused_sentence};
 
 /// The number of rows of typed text that are shown, counted from the end.
 const TYPED_ROWS: usize = 4;
@@ -29,7 +31,7 @@ const NAME: Name = Name {
     titles: ["Ticket", "Ticket"],
     word: "ticket",
     says: "Ticket: whether a customer was charged twice, and what to reply",
-    queries: &["get_find", "get_find_paid", "get_case"],
+    queries: &["get_find", "get_find_paid", "get_names", "get_case"],
 };
 
 /// The progress of the search.
@@ -54,15 +56,60 @@ pub struct TicketScreenState {
     /// The words of the search text that have not been tried yet. Any of them may be an id.
     terms: SearchTerms,
     list: ListState<RecordId>,
+    /// The weak matches of earlier searches, whose pages the history of screens can show again.
+    earlier_weak: BTreeMap<RecordId, &'static str>,
+}
+
+/// How a search led to the record that is open.
+#[derive(Debug, Clone, Default)]
+pub struct Search {
+    pub text: Option<String>,
+    /// The reason why the record may be another customer's.
+    pub weakness: Option<&'static str>,
+    /// A sentence about the terms that were not used.
+    pub unused: Option<String>,
 }
 
 impl TicketScreenState {
+    /// Describes how a search found a record. It is empty if none did.
+    pub fn search_for(&self, id: &RecordId) -> Search {
+        let own = self.found().iter().filter(|one| one.id == *id);
+        // The strongest of its matches counts.
+        match own.map(|one| one.weakness(&self.asked)).min() {
+            Some(weakness) => Search {
+                text: Some(self.asked.clone()),
+                weakness,
+                unused: unused_sentence(self.terms.unused()),
+            },
+            None => Search {
+                weakness: self.earlier_weak.get(id).copied(),
+                ..Search::default()
+            },
+        }
+    }
+
+    fn found(&self) -> &[Candidate] {
+        if let Finding::Found(found) = &self.finding {
+            found
+        } else {
+            &[]
+        }
+    }
+
     pub fn ask(&mut self, text: &str, at: Instant) -> Out {
         let (search_number, terms) = (
             SearchNumber(self.search_number.0.saturating_add(1)),
             SearchTerms::from_text(text, at),
         );
+        let mut earlier_weak = std::mem::take(&mut self.earlier_weak);
+        for one in self.found() {
+            match self.search_for(&one.id).weakness {
+                Some(weakness) => earlier_weak.insert(one.id.clone(), weakness),
+                None => earlier_weak.remove(&one.id),
+            };
+        }
         *self = Self {
+            earlier_weak,
             asked: text.to_owned(),
             search_number,
             terms,
@@ -103,7 +150,7 @@ impl TicketScreenState {
             self.finding = Finding::Failed(gap);
             return Out::none();
         }
-        let mut seen = std::collections::BTreeSet::new();
+        let mut seen = BTreeSet::new();
         self.list.sync(
             found
                 .iter()
@@ -113,18 +160,19 @@ impl TicketScreenState {
                 .collect(),
             Reading::No,
         );
-        let out =
-            direct(&found).map_or_else(Out::none, |id| Out::to(Place::Ticket(id.clone(), NAME.id)));
+        let out = direct(&found, &self.asked)
+            .map_or_else(Out::none, |id| Out::to(Place::Ticket(id.clone(), NAME.id)));
         self.finding = Finding::Found(found);
         out
     }
 }
 
-/// Returns the record to open directly, if all results belong to one order of one scope.
-pub fn direct(candidates: &[Candidate]) -> Option<&RecordId> {
+/// Returns the record to open directly, if the match is not weak and all results belong to one
+/// order of one scope.
+pub fn direct<'a>(candidates: &'a [Candidate], asked: &str) -> Option<&'a RecordId> {
     let first = candidates
         .first()
-        .filter(|one| one.matched == Matched::Id && candidates.len() < MOST_CANDIDATES)?;
+        .filter(|one| one.weakness(asked).is_none() && candidates.len() < MOST_CANDIDATES)?;
     let same = |one: &Candidate| {
         one.id == first.id
             || (one.id.scope == first.id.scope && one.order.is_some() && one.order == first.order)
@@ -132,14 +180,36 @@ pub fn direct(candidates: &[Candidate]) -> Option<&RecordId> {
     candidates.iter().all(same).then_some(&first.id)
 }
 
-const COLUMNS: &[Column] = &[
-    Column::text("MATCHED", 14, 0).up_to(30),
-    Column::ids("SCOPE", 8, 0).up_to(18),
-    Column::ids("ORDER", 10, 0).up_to(24),
-    Column::numbers("AMOUNT", 12, 0).up_to(18),
-    Column::text("WHEN (UTC)", 17, 1),
-    Column::ids("KEY", 10, 3).up_to(24),
-    Column::ids("PAYMENT", 8, 4).up_to(20),
+/// Returns the text of a cell. A column is left out if no candidate has one.
+type Cell = fn(&Candidate) -> Option<String>;
+
+const COLUMNS: [(Column, Cell); 8] = [
+    (Column::ids("ORDER", 8, 0).up_to(24), |one| {
+        one.order_number().map(ToString::to_string)
+    }),
+    (Column::text("CUSTOMER", 14, 1).up_to(32), |one| {
+        one.names.customer().map(str::to_owned)
+    }),
+    (Column::numbers("AMOUNT", 12, 0).up_to(18), |one| {
+        let money = one.money.as_ref().map(ToString::to_string);
+        money.or_else(|| Some("NOT KNOWN".to_owned()))
+    }),
+    (Column::text("WHEN (UTC)", 17, 0), |one| {
+        Some(one.at?.format("%Y-%m-%d %H:%MZ").to_string())
+    }),
+    (Column::text("MATCHED", 14, 2).up_to(30), |one| {
+        Some(one.why.clone())
+    }),
+    (Column::ids("SCOPE", 8, 0).up_to(18), |one| {
+        one.has_record().then(|| one.id.scope.to_string())
+    }),
+    (Column::ids("KEY", 10, 3).up_to(24), |one| {
+        one.has_record().then(|| one.id.key.to_string())
+    }),
+    (Column::ids("PAYMENT", 8, 4).up_to(20), |one| {
+        let payment = one.payment.as_ref().map(ToString::to_string);
+        payment.filter(|_| one.names.order_code.is_none())
+    }),
 ];
 
 impl Screen for TicketScreenState {
@@ -169,11 +239,12 @@ impl Screen for TicketScreenState {
                 Role::Heading,
                 " Was this customer charged twice, and what should I reply?",
             ),
-            Line::plain(
-                " Type or paste an order, payment, key, provider id, customer, an amount with \
-                 its date, or the whole message.",
-            ),
+            Line::plain(" Type or paste an order number, an e-mail address, or the whole message."),
         ];
+        // The results need the room.
+        if !self.found().is_empty() {
+            lines.clear();
+        }
         lines.extend(box_lines(self, area.width, canvas));
         match &self.finding {
             Finding::Nothing => {}
@@ -200,64 +271,58 @@ impl Screen for TicketScreenState {
             }
             Finding::Found(found) => {
                 let many = self.list.order().len();
+                let matches = if many == 1 {
+                    "payment matches"
+                } else {
+                    "payments match"
+                };
                 lines.push(
                     Line::plain(format!(
-                        " {many} {}. Select the one with the customer's order and amount, \
-                         then press ",
-                        if many == 1 {
-                            "record matches"
-                        } else {
-                            "records match"
-                        }
+                        " {many} {matches}. Select the customer's, then press "
                     ))
                     .and(Role::Key, "Enter")
                     .then("."),
                 );
-                if found.iter().any(|one| one.matched == Matched::Word) {
-                    lines.push(
-                        Line::new(
-                            Role::Caution,
-                            " ! A word of the message matches, but may mean something else: ",
-                        )
-                        .then("this may be somebody else's payment."),
-                    );
-                }
-                if found.iter().any(|one| one.matched == Matched::Amount) {
-                    lines.push(
-                        Line::new(Role::Caution, " ! Matched by amount and date only: ").then(
-                            "this may be anyone's payment. Before you reply, ask for the order \
-                         number or the text on the bank statement.",
-                        ),
-                    );
-                }
-                if found.iter().any(|one| one.matched == Matched::Hint) {
-                    lines.push(Line::new(
-                        Role::Caution,
-                        " ! Matched by e-mail or card digits only. Ask for the order number.",
-                    ));
-                }
+                let weaknesses: BTreeSet<&str> = found
+                    .iter()
+                    .filter_map(|one| one.weakness(&self.asked))
+                    .collect();
+                lines.extend(weaknesses.into_iter().map(weak_match));
+                lines.extend(
+                    unused_sentence(self.terms.unused())
+                        .map(|sentence| Line::new(Role::Caution, format!(" ! {sentence}"))),
+                );
                 lines.extend(scopes_line(found));
             }
         }
-        let found = if let Finding::Found(found) = &self.finding {
-            found.as_slice()
-        } else {
-            &[]
-        };
+        let found = self.found();
         if found.is_empty() {
             canvas.lines(area, &wrapped(&lines, usize::from(area.width), canvas));
             return;
         }
         let rest = sentence(canvas, area, &lines);
+        let (columns, texts): (Vec<Column>, Vec<Cell>) = COLUMNS
+            .into_iter()
+            .filter(|(_, text)| found.iter().any(|one| text(one).is_some()))
+            .unzip();
         let cells = |id: &RecordId| {
-            found
-                .iter()
-                .find(|candidate| candidate.id == *id)
-                .map(cells)
+            let candidate = found.iter().find(|candidate| candidate.id == *id)?;
+            let cells = texts.iter().map(|text| rows::or(text(candidate), "-"));
+            Some(
+                [rows::span(Role::Normal, "")]
+                    .into_iter()
+                    .chain(cells)
+                    .collect(),
+            )
         };
         let list = (self.list.order(), self.list.position());
-        rows::draw(canvas, rest, COLUMNS, list, cells);
+        rows::draw(canvas, rest, &columns, list, cells);
     }
+}
+
+/// The warning that a weak match has in the list and on its answer.
+pub(super) fn weak_match(weakness: &str) -> Line {
+    Line::new(Role::Caution, format!(" ! {weakness}: ")).then("this may be another customer.")
 }
 
 /// Warns if the results span several scopes, because two clients may use the same order id.
@@ -322,34 +387,4 @@ fn labelled(rows: Vec<String>, role: Role) -> Vec<Line> {
         .enumerate()
         .map(|(nth, row)| Line::new(Role::Heading, label(nth)).and(role, row))
         .collect()
-}
-
-fn cells(candidate: &Candidate) -> Vec<Span> {
-    let or_dash = |text: Option<String>| text.unwrap_or_else(|| "-".to_owned());
-    vec![
-        rows::span(Role::Normal, ""),
-        rows::span(Role::Normal, candidate.why.clone()),
-        rows::span(Role::Normal, candidate.id.scope.to_string()),
-        rows::span(
-            Role::Normal,
-            or_dash(candidate.order.as_ref().map(ToString::to_string)),
-        ),
-        match &candidate.money {
-            Some(money) => rows::span(Role::Normal, money.to_string()),
-            None => rows::span(Role::Unknown, "NOT KNOWN"),
-        },
-        rows::span(
-            Role::Normal,
-            or_dash(
-                candidate
-                    .at
-                    .map(|at| at.format("%Y-%m-%d %H:%MZ").to_string()),
-            ),
-        ),
-        rows::span(Role::Normal, candidate.id.key.to_string()),
-        rows::span(
-            Role::Normal,
-            or_dash(candidate.payment.as_ref().map(ToString::to_string)),
-        ),
-    ]
 }

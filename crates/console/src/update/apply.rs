@@ -151,15 +151,18 @@ impl Model {
             self.sync(if returns { Reading::Yes } else { Reading::No });
             return Out::none();
         };
-        let asked = self
+        let search = self
             .screens
             .find_box()
             .filter(|_| self.place.screen() == ScreenId::TICKET)
-            .map(|find| find.asked.clone());
-        self.screens
-            .answer
-            .open(&id, asked.filter(|asked| !asked.is_empty()));
-        Out::none().and(self.read_case()).and([Effect::Open(id)])
+            .map(|find| find.search_for(&id));
+        self.screens.answer.open(&id, search.unwrap_or_default());
+        let out = Out::none().and(self.read_case());
+        let out = out.and([Effect::Open(id.clone())]);
+        if matches!(self.place, Place::Ticket(..)) {
+            return out.and(self.screens.answer.ask_provider(&self.world, id));
+        }
+        out
     }
 
     fn open(&mut self, open: Open, now: Now) -> Out {

@@ -245,6 +245,12 @@ fn app(model: &mut Model, asked: AppCommand, now: Now) -> Out {
                 .or(paused)
                 .map_or_else(Out::none, |message| Out::info(message, now))
         }
+        AppCommand::Copy
+            if matches!(model.place, Place::Ticket(..))
+                && let Some(why) = model.screens.answer.why_no_reply() =>
+        {
+            Out::caution(why, now)
+        }
         AppCommand::Copy => copied(model, now).map_or_else(
             || Out::info("There is nothing to copy yet.", now),
             |text| Effect::Copy(text).into(),

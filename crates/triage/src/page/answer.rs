@@ -4,7 +4,7 @@ use super::{SHOWN, days, stamp, standing};
 use crate::case::Case;
 use crate::inquiry::application_steps;
 use crate::lanes::{Lane, Lanes};
-use crate::reply::{Language, customer};
+use crate::reply::{Language, customer, request_for_on_call};
 use crate::sequence::Sequence;
 use crate::verdict::{OrderAnswer, Triage};
 use payments::ids::ProviderRef;
@@ -63,6 +63,9 @@ pub fn answer(case: &Case, triage: &Triage, language: &Language, link: &str) -> 
         .for_each(|charge| page.fact("Refund", charge.sentence()));
     for address in case.dashboard_links() {
         page.fact("Dashboard", address);
+    }
+    if let Some(request) = request_for_on_call(triage) {
+        page.fact("For on-call", request);
     }
     page.fact("Check again", link);
     page

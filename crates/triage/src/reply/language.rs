@@ -8,6 +8,7 @@ use std::sync::{Arc, LazyLock};
 use serde::Deserialize;
 use strum::VariantArray;
 
+use crate::zone::{ShopZone, local};
 use payments::money::Money;
 use payments::text::safe_text;
 use payments::time::Instant;
@@ -65,7 +66,7 @@ impl Language {
             language.texts.entry(Message::Found).or_insert(checking);
         }
         language
-            .day(Instant::UNIX_EPOCH)
+            .day(Instant::UNIX_EPOCH, None)
             .ok_or("`date` is not a valid date format. Use one such as \"%-d %B %Y\"")?;
         if !language.amount.contains("{number}")
             || !language.amount.contains("{currency}")
@@ -80,7 +81,7 @@ impl Language {
             let full = language.say(
                 *message,
                 Some(Money::new(1, "EUR")),
-                Some(Instant::UNIX_EPOCH),
+                language.day(Instant::UNIX_EPOCH, None),
             );
             let bare = language.say(*message, None, None);
             if bare.trim().is_empty() || (bare + &full).contains(['{', '}', '[', ']']) {
@@ -93,9 +94,12 @@ impl Language {
         Ok(language)
     }
 
-    fn day(&self, at: Instant) -> Option<String> {
+    /// `UTC` in the format stands for the name of the zone.
+    pub(super) fn day(&self, at: Instant, zone: Option<&ShopZone>) -> Option<String> {
+        let (at, name) = local(zone, at);
         let mut day = String::new();
-        write!(day, "{}", at.format(&self.date)).ok().map(|()| day)
+        write!(day, "{}", at.format(&self.date)).ok()?;
+        Some(day.replace("UTC", name))
     }
 
     fn money(&self, money: &Money) -> String {
@@ -111,10 +115,10 @@ impl Language {
 
     /// Fills in the reply's template. A part in square brackets is left out if a value in it is not
     /// known.
-    pub(super) fn say(&self, message: Message, paid: Option<Money>, at: Option<Instant>) -> String {
+    pub(super) fn say(&self, message: Message, paid: Option<Money>, day: Option<String>) -> String {
         let values = [
             ("{amount}", paid.map(|paid| self.money(&paid))),
-            ("{date}", at.and_then(|at| self.day(at))),
+            ("{date}", day),
         ];
         let (mut description, mut rest) = (
             String::new(),

@@ -18,9 +18,15 @@ const ID_LEADS: &str = "payment payments key ref reference pspreference charge c
 /// Words such as "number" that introduce an id. The preceding word determines the kind of id.
 const NUMBER_WORDS: &str = "number no nr id số n° nº №";
 
+/// Words that may stand between a lead and its number, as in "my order number is 1041".
+const COPULAS: &str = "is ist lautet est es là";
+
+/// With this many digits, a number after `#` is an order although no word says so.
+const ORDER_DIGITS: usize = 4;
+
 /// Words after which a number is not one of our ids.
 const FOREIGN_LEADS: &str = "ticket case issue thread chat request phone mobile tel card account tracking \
-    seat room flat house zip postcode item sku attempt";
+    seat room flat house apartment apt unit suite floor street road zip postcode item sku attempt";
 
 /// Words that make the number before them a quantity or a time.
 const UNITS: &str = "second seconds sec secs minute minutes min mins hour hours hr hrs h day days week weeks \
@@ -107,6 +113,15 @@ pub(super) fn words(text: &str, whole: &str) -> Vec<Word> {
     words
 }
 
+/// Returns the numbers of a text that are too long for a quantity.
+pub(super) fn numbers(text: &str) -> Vec<&str> {
+    let is_number = |word: &&str| {
+        word.len() > QUANTITY_DIGITS && word.bytes().all(|byte| byte.is_ascii_digit())
+    };
+    let words = tokens(text).into_iter().map(|token| token.text);
+    words.filter(is_number).collect()
+}
+
 fn tokens(text: &str) -> Vec<Token<'_>> {
     let separates = |sign: char| {
         sign.is_whitespace() || ",;()[]{}<>\"'`!?=|“”„‘’‚«»‹›「」…—。、".contains(sign)
@@ -135,7 +150,7 @@ fn tokens(text: &str) -> Vec<Token<'_>> {
                 ends_clause: !piece.ends_with(' ') || raw.ends_with(['.', ':']),
             });
         }
-        has_hash = piece.ends_with('#');
+        has_hash = piece.ends_with('#') || (has_hash && piece.trim().is_empty());
     }
     tokens
 }
@@ -152,7 +167,8 @@ fn is_lead(word: &str) -> bool {
 }
 
 fn meaning(before: &[Token<'_>], token: &Token<'_>, after: Option<&Token<'_>>) -> Option<Meaning> {
-    let mut leads = before.iter().rev().map(|token| token.text);
+    let mut leads = before.iter().rev().map(|token| token.text).peekable();
+    leads.next_if(|word| token.text.contains(char::is_numeric) && is_in(COPULAS, word));
     let nearest = leads.next().unwrap_or_default();
     let second = leads.next().unwrap_or_default();
     // Without its accent `số` is the English `so`, which counts only after a word for an order.
@@ -183,7 +199,13 @@ fn meaning(before: &[Token<'_>], token: &Token<'_>, after: Option<&Token<'_>>) -
         Some(Meaning::Unclear)
     } else if is_in(ID_LEADS, lead) {
         Some(Meaning::AnyId)
-    } else {
+    } else if is_in(ORDER_LEADS, lead)
+        || lead.is_empty()
+        || (token.has_hash && word.len() >= ORDER_DIGITS)
+    {
         Some(Meaning::Order)
+    } else {
+        // "Mill Lane no. 12" is an address.
+        Some(Meaning::Unclear)
     }
 }

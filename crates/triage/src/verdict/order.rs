@@ -1,6 +1,7 @@
-//! Keeps a ticket open when the payment has succeeded and its order is not paid.
+//! Keeps a ticket open when the payment has succeeded and its order is not paid, or when a placed
+//! order has lost its hold.
 
-use super::case_facts::{CaseFacts, Purchase};
+use super::case_facts::{CaseFacts, Placed, Purchase};
 use super::charge_state::ChargeState;
 use super::conclude::PurchaseVerdict;
 use super::next::Need;
@@ -16,6 +17,7 @@ pub(super) fn weigh(
     purchase: &Purchase<'_>,
     judged: &mut PurchaseVerdict,
 ) {
+    report_lapsed_hold(purchase, judged);
     let keeps_money = purchase
         .standing()
         .any(|charge| charge.seen.state == ChargeState::Taken);
@@ -55,6 +57,28 @@ pub(super) fn weigh(
         let own = own.filter_map(|step| step.instruction.clone());
         let sentences = std::iter::once(advice.to_owned()).chain(own);
         judged.because.splice(1..1, sentences);
+    }
+}
+
+/// An order that was placed on a hold is left without money when the hold ends uncaptured.
+fn report_lapsed_hold(purchase: &Purchase<'_>, judged: &mut PurchaseVerdict) {
+    let has_ended = |charge: &Placed<'_>| {
+        matches!(
+            charge.seen.state,
+            ChargeState::Refused | ChargeState::Refunded
+        )
+    };
+    let relies_on_hold = purchase.payments.iter().any(|row| row.holds_order);
+    if relies_on_hold && !purchase.charges.is_empty() && purchase.charges.iter().all(has_ended) {
+        judged.because.insert(
+            0,
+            format!(
+                "The hold for {} has lapsed or was released, but the order is placed and nothing \
+                 pays for it. Someone has to collect the money or cancel the order.",
+                purchase.name
+            ),
+        );
+        judged.needs.insert(Need::Person);
     }
 }
 

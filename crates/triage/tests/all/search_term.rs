@@ -1,7 +1,8 @@
 //! What a customer writes, as things to look for: ids, amounts and days.
 
-use payments::ids::RecordId;
+use payments::ids::{OrderId, RecordId};
 use payments::money::Money;
+use payments::names::PaymentNames;
 use payments::time::{Instant, Seconds};
 use triage::candidates::{Candidate, Matched};
 use triage::search_term::*;
@@ -365,12 +366,13 @@ fn a_number_names_only_what_the_sentence_calls_it() {
         assert_eq!(terms.next(0), Some(SearchTerm::Id("12".to_owned())));
         let found = Candidate {
             id: RecordId::new("payment", "7"),
-            order: None,
+            order: Some(OrderId::new("12")),
             payment: None,
             why: role.to_owned(),
             money: None,
             at: None,
             matched: Matched::Id,
+            names: PaymentNames::default(),
         };
         terms.check(vec![found])[0].matched
     };
@@ -379,7 +381,17 @@ fn a_number_names_only_what_the_sentence_calls_it() {
         matched("my order 12 was charged", "customer"),
         Matched::Word
     );
-    assert_eq!(matched("I tried to order 12 roses", "order"), Matched::Word);
+    for text in ["order # 12 was charged", "my order number is 12"] {
+        assert_eq!(matched(text, "order"), Matched::Id, "{text}");
+    }
+    for (text, role) in [
+        ("I tried to order 12 roses", "order"),
+        ("I live at Mill Lane no. 12", "order"),
+        ("Mill Lane #12, Leeds", "order"),
+        ("my payment 12 was taken twice", "payment"),
+    ] {
+        assert_eq!(matched(text, role), Matched::Word, "{text}");
+    }
 }
 
 #[test]

@@ -94,7 +94,7 @@ pub const KEYMAP: &[Binding] = &[
     row(S::Find, &[c('/')], Do::App(App::Filter), "Open the search box; typing or pasting opens it too, but a digit that no key follows within a second opens its tab", Some((1, "search"))),
     row(S::Find, &[k(Key::Enter)], Do::Row(Row::Enter), "Open the verdict for the selected row, or the search box if there are no rows", Some((2, "open"))),
     row(S::Ticket, &[c('y')], Do::App(App::Copy), "Copy the reply for the customer (without internal ids), or the list of similar cases", Some((1, "reply"))),
-    row(S::Ticket, &[c('Y')], Do::Ticket(Ticket::Facts), "Copy the facts for engineering, as Markdown", Some((9, "facts"))),
+    row(S::Ticket, &[c('Y')], Do::Ticket(Ticket::Facts), "Escalate: copy a text for payments on-call, with the facts", Some((2, "escalate"))),
     row(S::Ticket, &[c('c')], Do::App(App::CopyLink), "Copy the link to each charge in the provider's dashboard", None),
     row(S::Ticket, &[c('a')], Do::App(App::Actions), "Open the action menu, where the l key looks up again and the h key escalates", Some((3, "actions"))),
     row(S::Ticket, &[c('l')], Do::Row(Row::LookUp), "Ask the provider again (read-only)", Some((2, "ask again"))),

@@ -8,6 +8,7 @@ use payments::text::glyphs::Charset;
 use payments::text::wide::{Align, Keep, fit};
 use payments::time::Instant;
 use triage::case::{Case, Charge, PaymentRow, money};
+use triage::zone::{ShopZone, local};
 
 /// The maximum number of rows shown. A case may have hundreds.
 const MOST: usize = 20;
@@ -48,23 +49,26 @@ pub fn lines(case: &Case, width: usize, charset: Charset) -> Vec<Line> {
                 .and(role, fit(text, width, Align::Left, keep, charset))
         })
     };
+    let zone = case.zone.as_ref();
+    // The offset fits the column, where the zone's name may not.
+    let when = zone.map_or_else(
+        || "WHEN (UTC)".to_owned(),
+        |_| {
+            local(zone, Instant::UNIX_EPOCH)
+                .0
+                .format("WHEN (%:z)")
+                .to_string()
+        },
+    );
     let mut lines = vec![row(
-        [
-            "CUSTOMER SEES",
-            "WHEN (UTC)",
-            "STATUS",
-            "PAYMENT ROW",
-            "PROVIDER",
-        ],
+        ["CUSTOMER SEES", &when, "STATUS", "OUR STATUS", "PROVIDER"],
         Role::Heading,
         Keep::Start,
     )];
     let Some(charges) = &case.charges else {
         lines.push(
             Line::new(Role::Unknown, " ? NOT KNOWN  ")
-                .then("The provider was not asked or did not respond. Press ")
-                .and(Role::Key, "l")
-                .then(" to ask. This charges nothing."),
+                .then("The provider was not asked or did not respond."),
         );
         for payment in case.payments.iter().flatten().take(MOST) {
             let amount = shown(money(payment.amount, payment.currency.as_ref()));
@@ -79,7 +83,7 @@ pub fn lines(case: &Case, width: usize, charset: Charset) -> Vec<Line> {
             lines.push(row(
                 [
                     &amount,
-                    &moment(payment.created_at),
+                    &moment(payment.created_at, zone),
                     "NOT KNOWN",
                     &status,
                     reference,
@@ -115,7 +119,7 @@ pub fn lines(case: &Case, width: usize, charset: Charset) -> Vec<Line> {
         lines.push(row(
             [
                 &amount,
-                &moment(charge.created_at),
+                &moment(charge.created_at, zone),
                 &what,
                 &in_our_rows,
                 reference,
@@ -126,10 +130,7 @@ pub fn lines(case: &Case, width: usize, charset: Charset) -> Vec<Line> {
     }
     let more = (charges.len() + case.unattributed.len()).saturating_sub(MOST);
     if more > 0 {
-        lines.push(Line::new(
-            Role::Dim,
-            format!("   … {more} more. Press e to export all of them."),
-        ));
+        lines.push(Line::new(Role::Dim, format!("   … {more} more.")));
     }
     lines
 }
@@ -139,10 +140,10 @@ fn shown(money: Option<Money>) -> String {
 }
 
 /// Formats the date and time, because the charges may be on different days.
-fn moment(at: Option<Instant>) -> String {
+fn moment(at: Option<Instant>, zone: Option<&ShopZone>) -> String {
     at.map_or_else(
         || "NOT KNOWN".to_owned(),
-        |at| at.format("%m-%d %H:%M:%SZ").to_string(),
+        |at| local(zone, at).0.format("%m-%d %H:%M:%S").to_string(),
     )
 }
 

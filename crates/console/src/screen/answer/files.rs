@@ -24,10 +24,16 @@ fn link(answered: &Answered) -> String {
     Masks::default().hide_in_id(&link).into_owned()
 }
 
-/// The facts for engineering, as Markdown.
-pub fn facts(answered: &Answered, now: Now) -> String {
+/// The message for payments on-call: what is asked of them, and the facts.
+pub fn facts(answered: &Answered, weakness: Option<&str>, now: Now) -> String {
     let masked = answered.case.clone().masked();
-    let text = reply::engineering(&masked, &judge(&masked), &link(answered), now.0);
+    let triage = judge(&masked);
+    let opening = match weakness {
+        Some(weakness) => Some(format!("{weakness}: this may be another customer.")),
+        None => reply::request_for_on_call(&triage),
+    };
+    let facts = reply::engineering(&masked, &triage, &link(answered), now.0);
+    let text = opening.map(|line| line + "\n").unwrap_or_default() + &facts;
     text.lines().map(safe_text).collect::<Vec<_>>().join("\n")
 }
 

@@ -3,10 +3,11 @@
 use std::collections::BTreeSet;
 
 use crate::world::World;
+use payments::evidence::Evidence;
 use payments::ids::RecordId;
 use payments::time::Instant;
 use triage::case::Case;
-use triage::inquiry::{self, KeyFile};
+use triage::inquiry::{self, CaseLookUp, KeyFile};
 use triage::lanes::Lanes;
 use triage::verdict::Triage;
 
@@ -24,10 +25,27 @@ pub struct Answered {
 }
 
 impl Answered {
-    pub fn new(world: &World, id: RecordId, read: Case, read_at: Instant) -> Self {
+    pub fn new(
+        world: &World,
+        id: RecordId,
+        read: Case,
+        read_at: Instant,
+        look_up: Option<&CaseLookUp>,
+    ) -> Self {
         let mut ids: BTreeSet<RecordId> = read.keys_to_ask().into_iter().collect();
         ids.insert(id.clone());
-        let keys: Vec<KeyFile<'_>> = ids.iter().filter_map(|id| key_file(world, id)).collect();
+        let evidence: Vec<Vec<Evidence>> =
+            ids.iter().map(|id| evidence(world, id, look_up)).collect();
+        let keys: Vec<KeyFile<'_>> = ids
+            .iter()
+            .zip(&evidence)
+            .map(|(id, evidence)| KeyFile {
+                id,
+                detail: world.records.get(id).map(|facts| &facts.detail),
+                evidence,
+            })
+            .filter(|key| key.detail.is_some() || !key.evidence.is_empty())
+            .collect();
         let latest = keys
             .iter()
             .flat_map(|key| key.evidence)
@@ -37,7 +55,8 @@ impl Answered {
             .filter_map(|id| Some(world.records.get(id)?.at))
             .chain(read.now);
         let now = readings.chain(latest).max().unwrap_or(Instant::MIN_UTC);
-        let (case, triage) = inquiry::answer(&read, &keys, &world.setup.context, now);
+        let (mut case, triage) = inquiry::answer(&read, &keys, &world.setup.context, now);
+        case.zone = look_up.and_then(|look_up| look_up.zone.clone());
         Self {
             id,
             read,
@@ -49,19 +68,14 @@ impl Answered {
     }
 }
 
-/// Returns what is known about one key: its full record, or else this session's look-ups.
-fn key_file<'a>(world: &'a World, id: &'a RecordId) -> Option<KeyFile<'a>> {
-    match (world.records.get(id), world.session_evidence.get(id)) {
-        (Some(facts), _) => Some(KeyFile {
-            id,
-            detail: Some(&facts.detail),
-            evidence: &facts.evidence,
-        }),
-        (None, Some(evidence)) => Some(KeyFile {
-            id,
-            detail: None,
-            evidence,
-        }),
-        (None, None) => None,
-    }
+/// Returns the look-ups of one key, newest first. The ticket's own are not shared with plans, which
+/// need stored ones.
+fn evidence(world: &World, id: &RecordId, look_up: Option<&CaseLookUp>) -> Vec<Evidence> {
+    let known = world.records.get(id).map(|facts| &facts.evidence);
+    let known = known.or(world.session_evidence.get(id));
+    let own = look_up.into_iter().flat_map(|look_up| &look_up.evidence);
+    let own = own.filter(|(of, _)| of == id).map(|(_, evidence)| evidence);
+    let mut all: Vec<Evidence> = own.chain(known).flatten().cloned().collect();
+    all.sort_by_key(|one| std::cmp::Reverse(one.started_at));
+    all
 }

@@ -1,7 +1,8 @@
 //! The texts of the answer page, written for support staff who need not know how payments work.
 
 use crate::ui::Role;
-use triage::verdict::{Confidence, Next, Note, Triage, Verdict};
+use crate::world::Acting;
+use triage::verdict::{Cause, Confidence, Next, Note, Triage, Verdict};
 
 /// Returns the verdict's headline and its explanation.
 pub fn verdict(triage: &Triage) -> (Role, String, &'static str) {
@@ -58,7 +59,7 @@ pub fn verdict(triage: &Triage) -> (Role, String, &'static str) {
 
 /// Whether the first screen has to say why, because the answer is to escalate and no cause explains it.
 pub fn needs_reason(triage: &Triage) -> bool {
-    triage.next == Next::Escalate && triage.cause.is_none()
+    triage.next == Next::Escalate && triage.cause.is_none_or(|cause| cause == Cause::Unknown)
 }
 
 /// Returns the sentence for an additional note.
@@ -83,66 +84,74 @@ pub fn confidence(confidence: Confidence) -> (Role, &'static str, &'static str) 
         Confidence::High => (
             Role::Good,
             "HIGH",
-            "our database and the provider were both read, and nothing is in doubt.",
+            "our database and the provider were both read in full.",
         ),
         Confidence::Medium => (
             Role::Caution,
             "MEDIUM",
-            "nothing contradicts this verdict, but the evidence to confirm it is missing.",
+            "nothing contradicts this, but it is not confirmed.",
         ),
         Confidence::Low => (
             Role::Unknown,
             "LOW",
-            "there is not enough evidence. Do not promise the customer anything.",
+            "there is too little evidence. Promise the customer nothing.",
         ),
     }
 }
 
-/// Returns the next step in pieces. The pieces at odd indexes are keys.
-pub fn next(next: Next) -> &'static [&'static str] {
-    match next {
-        Next::TellCustomer => &[
-            "Reply to the customer. Press ",
+/// The next step after a weak match, in pieces as those of [`next`].
+pub const CONFIRM_THE_ORDER: &[&str] = &[
+    "Ask the customer for the order number. Then press ",
+    "/",
+    " and search for it.",
+];
+
+/// Returns the next step in pieces. The pieces at odd indexes are keys, and everybody may use them
+/// except the one that resumes.
+pub fn next(next: Next, resuming: Acting) -> &'static [&'static str] {
+    match (next, resuming) {
+        (Next::TellCustomer, _) => &["Press ", "y", " to copy the reply, and send it."],
+        (Next::RefundOne, _) => &[
+            "Escalate, so that one charge is refunded: press ",
+            "Y",
+            " and send that text to payments on-call. Then press ",
             "y",
-            " to copy the text below.",
+            " and send the reply.",
         ],
-        Next::RefundOne => &[
-            "Someone authorised must refund one charge. Press ",
-            "a, then h,",
-            " to escalate to payments on-call, and ",
-            "y",
-            " to copy the text below.",
-        ],
-        Next::Lookup => &[
+        (Next::Lookup, _) => &[
             "Press ",
             "l",
-            " to ask the provider and update this page. It charges nothing. If there is no \
-             response, press ",
-            "a, then h,",
-            " to escalate to payments on-call.",
+            " to ask the provider again. If there is no response, escalate: press ",
+            "Y",
+            " and send that text to payments on-call.",
         ],
-        Next::Resume => &[
-            "The payment must be finished. Press ",
-            "a, then h,",
-            " to escalate to payments on-call, who resume it with ",
-            "a, then r",
-            ". Meanwhile, press ",
-            "y",
-            " to copy the text below.",
-        ],
-        Next::Wait => &[
-            "Check again later by pressing ",
-            "R",
-            ". Meanwhile, press ",
-            "y",
-            " to copy the text below.",
-        ],
-        Next::Escalate => &[
+        (Next::Resume, Acting::On) => &[
             "Press ",
-            "a, then h,",
-            " to escalate to payments on-call. Meanwhile, press ",
+            "a, then r,",
+            " to resume the payment, and ",
             "y",
-            " to copy the text below.",
+            " to copy the reply.",
+        ],
+        (Next::Resume, Acting::Off) => &[
+            "Escalate, so that the payment is resumed: press ",
+            "Y",
+            " and send that text to payments on-call. Then press ",
+            "y",
+            " and send the reply.",
+        ],
+        (Next::Wait, _) => &[
+            "Press ",
+            "y",
+            " to copy the reply. Later, press ",
+            "l",
+            " to ask the provider again.",
+        ],
+        (Next::Escalate, _) => &[
+            "Escalate: press ",
+            "Y",
+            " and send that text to payments on-call. Then press ",
+            "y",
+            " and send the reply.",
         ],
     }
 }

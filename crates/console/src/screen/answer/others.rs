@@ -21,6 +21,7 @@ use payments::money::Totals;
 use payments::text::safe_value;
 use payments::time::stamp;
 use payments::time::{Instant, Now, Seconds};
+use triage::case::is_keyless;
 use triage::others::{MOST_OTHERS, Other};
 use triage::verdict::Cause;
 
@@ -230,56 +231,58 @@ impl Others {
         if self.known().is_empty() {
             return;
         }
-        let cells = |id: &Id| {
-            self.known()
-                .iter()
-                .find(|other| id_of(other) == *id)
-                .map(cells)
+        let is_shown =
+            |(_, cell): &(Column, Cell)| self.known().iter().any(|one| cell(one).is_some());
+        let (columns, cells): (Vec<Column>, Vec<Cell>) =
+            COLUMNS.into_iter().filter(is_shown).unzip();
+        let row = |id: &Id| {
+            let other = self.known().iter().find(|other| id_of(other) == *id)?;
+            let dash = || rows::span(Role::Normal, "-");
+            let cells = cells.iter().map(|cell| cell(other).unwrap_or_else(dash));
+            Some(
+                [rows::span(Role::Normal, "")]
+                    .into_iter()
+                    .chain(cells)
+                    .collect(),
+            )
         };
-        rows::draw(
-            canvas,
-            rest,
-            COLUMNS,
-            (self.list.order(), self.list.position()),
-            cells,
-        );
+        let list = (self.list.order(), self.list.position());
+        rows::draw(canvas, rest, &columns, list, row);
     }
 }
 
-const COLUMNS: &[Column] = &[
-    Column::text("WHEN (UTC)", 20, 1),
-    Column::ids("SCOPE", 8, 0).up_to(16),
-    Column::ids("ORDER", 10, 0).up_to(24),
-    Column::numbers("AT RISK", 12, 0).up_to(16),
-    Column::ids("KEY", 10, 3).up_to(24),
-    Column::text("EVIDENCE", 16, 2).up_to(60),
-];
+/// Returns one cell of a row. A column is left out if no row has a cell in it.
+type Cell = fn(&Other) -> Option<Span>;
 
-fn cells(other: &Other) -> Vec<Span> {
-    vec![
-        rows::span(Role::Normal, ""),
-        rows::span(Role::Normal, stamp(other.at)),
-        rows::span(
-            Role::Normal,
-            other
-                .id
-                .as_ref()
-                .map_or_else(|| "-".to_owned(), |id| id.scope.to_string()),
-        ),
-        rows::span(
-            Role::Normal,
-            other
-                .order
-                .as_ref()
-                .map_or_else(|| "-".to_owned(), ToString::to_string),
-        ),
-        match &other.at_risk {
+const COLUMNS: [(Column, Cell); 6] = [
+    (Column::text("WHEN (UTC)", 20, 1), |other| {
+        Some(rows::span(Role::Normal, stamp(other.at)))
+    }),
+    (Column::ids("SCOPE", 8, 0).up_to(16), |other| {
+        let id = other.id.as_ref().filter(|_| !is_named_by_order(other))?;
+        Some(rows::span(Role::Normal, id.scope.as_str()))
+    }),
+    (Column::ids("ORDER", 10, 0).up_to(24), |other| {
+        let order = other.order_code.as_ref().or(other.order.as_ref());
+        Some(rows::or(order, "-"))
+    }),
+    (Column::numbers("AT RISK", 12, 0).up_to(16), |other| {
+        Some(match &other.at_risk {
             Some(money) => rows::span(Role::Normal, money.to_string()),
             None => rows::span(Role::Unknown, "NOT KNOWN"),
-        },
-        rows::span(Role::Normal, key(other)),
-        rows::span(Role::Normal, other.what.clone()),
-    ]
+        })
+    }),
+    (Column::ids("KEY", 10, 3).up_to(24), |other| {
+        (!is_named_by_order(other)).then(|| rows::span(Role::Normal, key(other)))
+    }),
+    (Column::text("EVIDENCE", 16, 2).up_to(60), |other| {
+        Some(rows::span(Role::Normal, other.what.clone()))
+    }),
+];
+
+/// Whether its order has a number, and its key is only a row id.
+fn is_named_by_order(other: &Other) -> bool {
+    other.order_code.is_some() && other.id.as_ref().is_some_and(is_keyless)
 }
 
 /// Returns the key, or the provider id if our database has no key.

@@ -1,0 +1,39 @@
+//! The time zone in which a shop and its customers count their days.
+
+use chrono::{DateTime, FixedOffset};
+use serde::{Deserialize, Serialize};
+
+use payments::time::Instant;
+
+/// A zone other than UTC, with its offset at the time of one purchase.
+#[derive(Debug, Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ShopZone {
+    /// Such as `Europe/Berlin`.
+    pub name: String,
+    /// The seconds by which it is ahead of UTC.
+    pub offset_s: i32,
+}
+
+impl ShopZone {
+    /// Returns `None` for UTC under any of its names. A zone without a place is named by its offset.
+    pub fn new(name: String, offset_s: i32) -> Option<Self> {
+        let is_place = name.contains('/') && !name.starts_with("Etc/");
+        let name = if is_place {
+            name
+        } else {
+            format!("UTC{}", FixedOffset::east_opt(offset_s)?)
+        };
+        (is_place || offset_s != 0).then_some(Self { name, offset_s })
+    }
+}
+
+/// Returns a time in the shop's zone, or else in UTC, with the name of that zone.
+pub fn local(zone: Option<&ShopZone>, at: Instant) -> (DateTime<FixedOffset>, &str) {
+    let shifted = zone.and_then(|zone| {
+        let offset = FixedOffset::east_opt(zone.offset_s)?;
+        // The ends of the calendar have no local time.
+        at.naive_utc().checked_add_offset(offset)?;
+        Some((at.with_timezone(&offset), zone.name.as_str()))
+    });
+    shifted.unwrap_or((at.fixed_offset(), "UTC"))
+}
