@@ -41,6 +41,13 @@ async fn install_needs_an_administrator_and_is_whole_or_nothing() {
         "{done:?}"
     );
     assert_eq!(place.run(&apply).code, 0, "applying again changes nothing");
+    let again = place.run(&["install", "--apply"]);
+    assert!(again.output.contains("is eu-1 (STAGING)"), "{again:?}");
+    let other = place.run(&["install", "--apply", "--environment", "prod"]);
+    assert!(
+        other.code == 3 && other.complained.contains("--kind"),
+        "{other:?}"
+    );
     let named: String = sqlx::query_scalar("SELECT name FROM unstuck.environment")
         .fetch_one(&mut admin)
         .await
