@@ -25,7 +25,7 @@ Sleep 1s
 # Skip ahead until the dead pod's records count as stuck.
 Hide
 Wait+Screen /2 Stuck 6/
-Wait+Screen /F +finish 5 of the 6/
+Wait+Screen /F +resume 5:/
 Show
 
 # The alarm says what happened, how much money is at risk, since when, and what to do next.
@@ -49,24 +49,15 @@ Sleep 1s
 
 # One record, with its timeline.
 Enter
-Wait+Screen /NEXT +look up at the provider first/
+Wait+Screen /NEXT +press l to read the charge again/
 Sleep 6s
 Screenshot docs/record.png
 
 # Look the payment up at the provider. This is a GET and charges nothing.
-Type "a"
-Wait+Screen /Nothing has been sent/
-Sleep 4s
 Type "l"
-Wait+Screen /Enter asks the provider now/
-Sleep 3s
-Enter
-Wait+Screen /ok DONE/
-Wait+Screen /ok yes +CAPTURED/
-Sleep 4s
-Enter
+Wait+Screen /Looked up: charged but not recorded/
 Wait+Screen /NEXT +resume/
-Sleep 2s
+Sleep 5s
 
 # Resume it: the plan, the reason and ticket, the confirmation phrase, and the verified result.
 Type "a"
@@ -111,7 +102,7 @@ Enter
 Wait+Screen /1 Overview/
 Hide
 Wait+Screen /2 Stuck 400/
-Wait+Screen /F +finish all 400/
+Wait+Screen /F +resume 400:/
 Show
 Sleep 6s
 

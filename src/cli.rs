@@ -10,6 +10,7 @@ pub mod connect;
 pub mod console;
 pub mod doctor;
 pub mod findings;
+mod help;
 pub mod init;
 pub mod install;
 pub mod list;
@@ -32,7 +33,7 @@ use std::path::PathBuf;
 
 use ::console::world::team::Seat;
 use clap::error::ErrorKind;
-use clap::{CommandFactory as _, Parser, Subcommand};
+use clap::{CommandFactory as _, FromArgMatches as _, Parser, Subcommand};
 
 use args::{
     AuditArgs, CheckArgs, Common, DemoArgs, InitArgs, InstallArgs, LabCommand, ReconcileArgs,
@@ -69,22 +70,20 @@ pub struct Cli {
 /// The subcommands.
 #[derive(Debug, Clone, PartialEq, Eq, Subcommand)]
 pub enum Command {
-    /// Find the payment tables in your database and write their mapping to the configuration; the
-    /// database is only read
+    /// Find your payment tables and write the configuration; the database is only read
     Init(InitArgs),
     /// Try the configuration on payments that your service has finished, and name each difference;
     /// nothing is changed
     Rehearse(rehearse::RehearseArgs),
     /// Practise on a simulated incident in a temporary database
     Demo(DemoArgs),
-    /// Print a one-line status for monitoring (exit 0, 1, 2 or 3)
+    /// Print a one-line status for monitoring; it exits with 0, 1, 2 or 3
     Check(CheckArgs),
-    /// Show one idempotency record or payment with its look-ups, timeline and next step
+    /// Show one payment or idempotency record, with its look-ups, timeline and next step
     Show(ShowArgs),
-    /// List the stuck records, or the payments with unknown outcome, each with its next step
+    /// List stuck records or payments with unknown outcome, each with its next step
     List(list::ListArgs),
-    /// Look up stuck payments at the provider and plan how to finish them, or apply or approve such
-    /// a plan
+    /// Resume stuck payments; look them up and make a plan, or apply or approve one
     Resume(resume::ResumeArgs),
     /// Write the report of an incident as Markdown or JSON, and check whether it is closed
     Report(report::ReportArgs),
@@ -95,12 +94,11 @@ pub enum Command {
     Ticket,
     /// Load settlement reports and list where they differ from your database
     Reconcile(ReconcileArgs),
-    /// List findings: the differences between the provider's charges and your payments
+    /// List the differences between the provider's charges and your payments
     Findings(findings::FindingsArgs),
-    /// Stop a finding (a difference between the provider and your database) from raising an alarm,
-    /// and log the reason
+    /// Stop a finding from raising an alarm, and log the reason
     Acknowledge(findings::AcknowledgeArgs),
-    /// Check the configuration, database and providers, and say how to fix each problem
+    /// Check the set-up and say how to fix each problem
     Doctor {
         /// Also list the checks that passed and the features that are off
         #[arg(long)]
@@ -145,7 +143,8 @@ pub fn run(words: impl IntoIterator<Item = OsString>) -> ExitCode {
     crate::shell::terminal::install_panic_hook();
     let (mut plain, mut errors) = (std::io::stdout(), std::io::stderr());
     let mut out = Out::new(&mut plain, &mut errors);
-    match Cli::try_parse_from(words) {
+    let matches = help::grouped_by_task(Cli::command()).try_get_matches_from(words);
+    match matches.and_then(|matches| Cli::from_arg_matches(&matches)) {
         Ok(cli) => {
             let ended = start(&cli, &mut out);
             out.end(ended)

@@ -1,8 +1,8 @@
 //! `unstuck demo [INCIDENT]`: runs a payment service and the console on a temporary PostgreSQL
 //! server.
 //!
-//! It needs no installation and leaves nothing behind. Without a terminal, it runs the incident for
-//! a while and prints `check` lines.
+//! It needs no installation and leaves nothing behind. Without a terminal, it prints `check` lines
+//! until the incident shows.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -29,7 +29,7 @@ use engine::clock;
 use engine::live::{Cadence, Reconciler};
 use engine::observer::Observer;
 use engine::sources::Sources;
-use monitor::alarm;
+use monitor::alarm::{self, Level};
 use payments::environment::{Environment, EnvironmentKind};
 use payments::ids::{Operator, ProviderName};
 use payments::policy::{Context, Policy};
@@ -45,9 +45,15 @@ pub mod lab;
 
 pub use drill::{offered, practice};
 
-/// The duration of the demo without a terminal, and the interval between its status lines, in
-/// seconds.
-const HEADLESS: (u64, u64) = (20, 5);
+/// Without a terminal: the interval between two status lines, and the most that are printed.
+const STATUS_EVERY: Duration = Duration::from_secs(5);
+const MOST_STATUS_LINES: usize = 24;
+
+const DRILLS: &str =
+    "The demo's data is temporary. To practise with a coach, type :learn for the drills.";
+
+/// The demo in which nothing goes wrong.
+const CALM: &str = "calm";
 
 /// The default incident.
 const FIRST: &str = "oom-kill";
@@ -94,7 +100,11 @@ pub async fn run(
     let demo = Demo::start(args, incident, seat).await?;
     out.line(&demo.greeting());
     if !terminal {
-        Box::pin(demo.headless(out)).await?;
+        Box::pin(demo.headless(incident, out)).await?;
+        out.line(&format!(
+            "In a terminal, unstuck demo opens the console, and unstuck demo --drill {} adds a coach.",
+            incident.name
+        ));
         return Ok(ExitCode::Ok);
     }
     // The file is created only now, so that a demo that fails to start leaves no empty file.
@@ -165,7 +175,10 @@ impl Demo {
 
     /// Opens the console and runs it until the user quits. Returns the debrief if it was a drill.
     async fn open(self, recording: Option<RecordingFile>) -> Result<Option<String>, Failure> {
-        let greeting = self.greeting();
+        let greeting = match self.console.setup.practice.lesson {
+            Some(_) => self.greeting(),
+            None => DRILLS.to_owned(),
+        };
         let left = open::open(vec![self.console], Some(greeting), recording).await;
         let debrief = left
             .as_ref()
@@ -176,22 +189,29 @@ impl Demo {
         Ok(debrief)
     }
 
-    /// Runs the incident without a terminal, and prints a `check` line every few seconds.
-    async fn headless(self, out: &mut Out<'_>) -> Result<(), Failure> {
-        let (length, every) = HEADLESS;
+    /// Runs the incident without a terminal, and prints a `check` line every few seconds until one
+    /// shows it.
+    async fn headless(self, incident: &Incident, out: &mut Out<'_>) -> Result<(), Failure> {
         let Console {
             observer, setup, ..
         } = &self.console;
         let store = observer.store();
         store.connect().await?;
-        for _ in 0..length.checked_div(every).unwrap_or(1) {
-            clock::pause(Duration::from_secs(every)).await;
-            out.line(&match store.poll().await {
-                Ok(snapshot) => {
-                    alarm::check_line(&alarm::assess(&snapshot, &setup.normals), snapshot.db_now)
+        for _ in 0..MOST_STATUS_LINES {
+            clock::pause(STATUS_EVERY).await;
+            let snapshot = match store.poll().await {
+                Ok(snapshot) => snapshot,
+                Err(error) => {
+                    out.line(&format!("NOT KNOWN: {error}."));
+                    continue;
                 }
-                Err(error) => format!("NOT KNOWN: {error}."),
-            });
+            };
+            let assessment = alarm::assess(&snapshot, &setup.normals);
+            out.line(&alarm::check_line(&assessment, snapshot.db_now));
+            let has_shown = matches!(assessment.level, Level::Critical | Level::Caution);
+            if has_shown || (incident.name == CALM && assessment.level == Level::Ok) {
+                break;
+            }
         }
         Ok(self.world.shutdown().await?)
     }

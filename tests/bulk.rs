@@ -67,7 +67,7 @@ fn three_marked(look: &str) -> Console {
 
 pub fn looked_up(look: &str) -> Console {
     let mut console = three_marked(look);
-    console.keys("al<Enter>");
+    console.keys("al");
     console
 }
 
@@ -166,7 +166,7 @@ fn only_payments_that_were_resumed_lose_their_marks() {
             [Status::Done, unfinished, Status::WaitingForService],
         );
         assert_eq!(console.model.world.marks.ids(), [nth(1)]);
-        console.keys("nr");
+        console.keys("n");
         assert_eq!(console.acts, 1, "n sends nothing");
     }
 }
@@ -185,19 +185,30 @@ fn a_plan_does_not_start_while_the_database_is_lost() {
 
 #[test]
 fn escape_stops_after_the_batch_and_twice_asks_whether_to_leave() {
-    let mut looking_up = three_marked("dark");
-    press(&mut looking_up, Chord::char('L'));
-    for mut console in [running("dark"), looking_up] {
-        let effects = press(&mut console, Key::Esc);
-        assert!(matches!(
-            effects.as_slice(),
-            [Effect::Group(_, GroupTask::Stop)]
-        ));
-        for (key, wish) in [("<Esc>", Wish::Leave), ("<Enter>", Wish::Stop)] {
-            console.keys(key);
-            assert_eq!(console.model.plan().map(|plan| plan.steps.wish), Some(wish));
-        }
+    let mut console = running("dark");
+    let effects = press(&mut console, Key::Esc);
+    assert!(matches!(
+        effects.as_slice(),
+        [Effect::Group(_, GroupTask::Stop)]
+    ));
+    for (key, wish) in [("<Esc>", Wish::Leave), ("<Enter>", Wish::Stop)] {
+        console.keys(key);
+        assert_eq!(console.model.plan().map(|plan| plan.steps.wish), Some(wish));
     }
+}
+
+#[test]
+fn a_look_up_opens_no_dialog_and_escape_stops_it() {
+    let mut console = three_marked("dark");
+    press(&mut console, Chord::char('L'));
+    console.start_look_up();
+    assert!(console.model.dialog.is_none());
+    assert_eq!(console.lookups, 1);
+    let effects = press(&mut console, Key::Esc);
+    assert!(matches!(
+        effects.as_slice(),
+        [Effect::Group(_, GroupTask::Stop)]
+    ));
 }
 
 #[test]
@@ -274,9 +285,9 @@ fn a_look_up_without_a_response_does_not_count_as_done() {
     let mut console = three_marked("dark");
     console.each = Some(timed_out);
     console
-        .keys("al<Enter>")
-        .shows("0 of 3")
-        .shows_not("ok DONE");
+        .keys("al")
+        .shows("Looked up 0 of 3")
+        .shows("timed out");
 }
 
 #[test]
@@ -287,8 +298,8 @@ fn without_act_look_ups_are_kept_for_the_session_and_nothing_else_is_planned() {
     shows(&console, READ_ONLY);
     console.keys("r");
     assert!(matches!(&console.model.dialog, Some(Dialog::Menu(menu)) if menu.id.is_none()));
-    console.keys("l<Enter>");
-    shows(&console, "CAPTURED (NOT STORED)");
+    console.keys("l");
+    shows(&console, "Looked up 2 of 2");
     assert_eq!((console.lookups, console.acts), (1, 0));
     assert_eq!(console.model.world.session_evidence.len(), 2);
 }

@@ -180,7 +180,6 @@ fn open_payments_of_a_team_have_their_bars_and_an_unfinished_comparison_names_it
             from: ago(600),
             to: noon(),
         }),
-        requests: 75,
         ..Summary::without_comparison(ProviderName::new("labpay"), Status::CatchingUp)
     }];
     let snapshot = Snapshot {
@@ -196,9 +195,6 @@ fn open_payments_of_a_team_have_their_bars_and_an_unfinished_comparison_names_it
         words(&draw(&console.model, width, height, console.now))
     });
     insta::assert_snapshot!("payments_only", screenshots.join("\n"));
-    Console::showing(snapshot)
-        .keys("5")
-        .shows("previous round: 75");
 }
 
 #[test]
@@ -226,7 +222,10 @@ fn a_short_terminal_drops_old_change_markers_and_keeps_the_chart() {
         (20, "deploy", "release 4"),
         (10, "deploy", "release 5"),
     ];
-    let console = Console::showing(snapshot_with(Vec::new(), &changes));
+    let console = Console::showing(snapshot_with(
+        crate::support::scenario::stuck_records(),
+        &changes,
+    ));
     let shortest_with_chart = (10..60)
         .map(|height| words(&draw(&console.model, 130, height, console.now)))
         .find(|screen| screen.contains("by start time"))

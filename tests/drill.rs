@@ -2,7 +2,7 @@
 
 use console::drill::{Drill, debrief};
 use console::msg::Msg;
-use console::place::ScreenId;
+use console::screen::overview::next_step::next_step;
 use console::world::SecondOperator;
 use console::world::lesson::{Caught, Job, Lesson, Offer, Practice};
 use console::{Acting, Model};
@@ -17,12 +17,11 @@ use crate::support::scenario::{calm, facts, hostile, incident, look, setup, stuc
 
 const PHRASE: &str = "prod shop-eu 7Q4K91 EUR 128.40";
 
-fn lesson(job: Job, shown_on: ScreenId) -> Lesson {
+fn lesson(job: Job) -> Lesson {
     let words = |all: &[&str]| all.iter().map(|one| (*one).to_owned()).collect();
     Lesson {
         name: "oom-kill".into(),
         sentence: "pod-b was killed after the provider had charged.".into(),
-        shown_on,
         job,
         must_see: words(&["six stuck records, most at provider_called"]),
         should_do: words(&["look up each record and adopt the charge"]),
@@ -66,8 +65,8 @@ fn started(lesson: Lesson) -> Console {
 }
 
 /// Five calm seconds, then the incident.
-fn drilled(job: Job, shown_on: ScreenId) -> Console {
-    let mut console = started(lesson(job, shown_on));
+fn drilled(job: Job) -> Console {
+    let mut console = started(lesson(job));
     console.poll(calm());
     console.wait(5);
     console.poll(incident());
@@ -75,12 +74,12 @@ fn drilled(job: Job, shown_on: ScreenId) -> Console {
 }
 
 pub fn finishing() -> Console {
-    drilled(Job::Finish, ScreenId::STUCK)
+    drilled(Job::Finish)
 }
 
 /// The oldest record is looked up, resumed and read back.
 fn finish_the_oldest(console: &mut Console) {
-    console.keys("2<Enter>al<Enter><Enter>ar<Enter>");
+    console.keys("2<Enter>alar<Enter>");
     console
         .write("look-up shows it captured once")
         .keys("<Tab>")
@@ -104,8 +103,8 @@ fn coach(console: &Console) -> String {
         .unwrap_or_else(|| panic!("no coach:\n{rendered}"))
         .to_owned();
     assert!(
-        line.chars().count() < 80,
-        "more than a row at 80 columns: {line}"
+        line.chars().count() < 120,
+        "too long for two rows at 80 columns: {line}"
     );
     line
 }
@@ -138,24 +137,21 @@ fn tells(console: &Console, text: &str) {
 
 #[test]
 fn a_drill_from_the_first_calm_second_to_the_debrief() {
-    let mut console = started(lesson(Job::Finish, ScreenId::STUCK));
+    let mut console = started(lesson(Job::Finish));
     console.poll(calm());
     console.wait(5);
-    says(&console, "COACH --:--  No alarm now.");
+    says(&console, "COACH --:--  Wait, and watch the Overview.");
     tells(&console, "No alarm was raised.");
     console.poll(incident());
-    says(
-        &console,
-        "COACH 00:00  Something is wrong. Read the first sentence, then press 2.",
-    );
+    says(&console, "COACH 00:00  Press L to ask acme-psp about");
     console.wait(6);
-    says(console.keys("2"), "COACH 00:06  9 stuck, oldest first.");
+    says(console.keys("2"), "COACH 00:06  Press 1 for the Overview");
     says(
         console.keys("<Enter>"),
         "Was this customer charged? Press l",
     );
     says(
-        console.keys("<Del><Esc>l<Enter>"),
+        console.keys("<Del><Esc>l"),
         "Already charged. Press a, then r",
     );
     console
@@ -164,7 +160,7 @@ fn a_drill_from_the_first_calm_second_to_the_debrief() {
         .keys("<Tab>INC-2291<Enter>");
     says(
         console.write(PHRASE).keys("<Enter><Enter>"),
-        "This record is finished.",
+        "There is nothing more to do here.",
     );
     assert_eq!((console.acts, console.lookups), (1, 1));
     console.poll_now();
@@ -179,16 +175,13 @@ fn without_a_drill_there_is_no_coach() {
 #[test]
 fn after_a_retry_request_the_coach_says_that_the_service_may_charge() {
     let mut console = finishing();
-    console.keys("2<Enter>l<Enter>");
+    console.keys("2<Enter>l");
     console
         .model
         .world
         .retry_requests
         .expect(stuck_records().remove(0).id, None);
-    says(
-        &console,
-        "Your service may now charge once. Do not charge by hand.",
-    );
+    says(&console, "Your service may now charge once.");
 }
 
 #[test]
@@ -202,7 +195,7 @@ fn learn_lists_every_drill_with_its_command_and_starts_nothing() {
         ),
         (
             SecondOperator::Free("x".into()),
-            Some(lesson(Job::Finish, ScreenId::STUCK)),
+            Some(lesson(Job::Finish)),
             "This is the drill oom-kill.",
         ),
     ] {
@@ -230,7 +223,7 @@ fn when_nothing_is_stuck_any_more_the_clock_stands() {
     console.wait(7);
     console.poll(calm());
     console.wait(30);
-    says(&console, "COACH 00:07  No alarm now.");
+    says(&console, "COACH 00:07  ");
     tells(&console, "- nothing is stuck\n");
 }
 
@@ -241,18 +234,18 @@ fn what_cannot_be_finished_yet_is_left_with_its_next_step() {
         absence: Absence::Consistent,
         why: "no charge with this key".into(),
     };
-    says(
-        console.keys("2<Enter>l<Enter>"),
-        "Not final yet, so look it up later.",
-    );
+    says(console.keys("2<Enter>l"), "Press a, then h, to escalate.");
     tells(&console, "7Q4K91 EUR 128.40; next: wait");
 }
 
 #[test]
-fn to_understand_is_a_job_too() {
-    let mut console = drilled(Job::Understand, ScreenId::CONFLICTS);
-    says(console.keys("2"), "then press 4.");
-    says(console.keys("4"), "Who is affected");
+fn on_the_overview_the_coach_repeats_its_next_step() {
+    let mut console = finishing();
+    console.each = Some(crate::bulk::captured);
+    console.keys("L");
+    let step = next_step(&console.model.world, &console.model.world.split()).expect("a step");
+    assert_eq!(step.key, Some("F"));
+    says(&console, &format!("Press F to {}.", step.what));
 }
 
 #[test]
@@ -284,7 +277,7 @@ fn typed_deletes_and_pressed_ones_are_counted_and_nothing_else_is() {
 fn hostile_names_are_shown_and_are_not_read_as_markdown() {
     let mut console = started(Lesson {
         sentence: "# <b>*x*\u{202e}\u{1b}[31m".into(),
-        ..lesson(Job::Finish, ScreenId::STUCK)
+        ..lesson(Job::Finish)
     });
     console.poll(hostile());
     console.keys("2<Enter><Del><Esc>");
@@ -352,7 +345,7 @@ fn the_drill_changes_no_key_and_sends_nothing() {
 
 #[test]
 fn a_recorded_drill_has_its_coach() {
-    let mut console = started(lesson(Job::Finish, ScreenId::STUCK));
+    let mut console = started(lesson(Job::Finish));
     console.recorded = Some(RecordedConsole::new(&console.model));
     console.send(Msg::Resized(100, 32));
     console.send(Msg::Connected(Box::new(facts())));

@@ -44,7 +44,7 @@ fn shows_not(console: &Console, text: &str) {
 /// Up to the phrase step of a resume of the oldest stuck record.
 fn at_the_phrase() -> Console {
     let mut console = Console::showing(incident());
-    console.keys("2<Enter>al<Enter><Enter>ar<Enter>");
+    console.keys("2<Enter>alar<Enter>");
     console
         .write("look-up shows it captured once")
         .keys("<Tab>")
@@ -75,14 +75,13 @@ fn the_main_job_from_the_first_sentence_to_read_back() {
     );
     shows(&console, "NEXT  look up at the provider first");
     console.keys("al");
-    shows(&console, "read only, no charge, no state change");
-    console.keys("<Enter>");
-    shows(&console, "ok yes  CAPTURED at");
+    assert!(console.model.dialog.is_none());
+    shows(&console, "Looked up: charged but not recorded.");
     shows(
         &console,
         "NEXT  resume (press a, then r) to mark as paid with ch_77ab. No new charge.",
     );
-    console.keys("<Enter>ar");
+    console.keys("ar");
     shows(&console, WILL_NOT_HAPPEN);
     shows(&console, "WRITE (this plan only)");
     console.keys("<Enter>");
@@ -188,14 +187,14 @@ fn a_plan_ends_with_its_life() {
 #[test]
 fn not_found_is_not_proof() {
     let mut console = Console::showing(incident());
-    console.keys("2<Enter>al");
+    console.keys("2<Enter>");
     console.provider = LookupOutcome::NotFound {
         absence: Absence::Consistent,
         why: "no charge with this key".into(),
     };
-    console.keys("<Enter>");
+    console.keys("l");
     shows(&console, "NOT FOUND once. A second look-up 5m00s later");
-    console.keys("<Enter>ar");
+    console.keys("ar");
     shows(&console, "REFUSED.");
     assert_eq!(console.acts, 0);
 }
@@ -245,9 +244,7 @@ fn hold_note_and_escalate_go_through_the_same_flow() {
 #[test]
 fn without_act_a_look_up_is_kept_for_the_session() {
     let mut console = Console::with(incident(), "dark", Acting::Off);
-    console.keys("2<Enter>al<Enter>");
-    shows(&console, "NOT STORED: kept for this session only");
-    console.keys("<Enter>");
+    console.keys("2<Enter>al");
     shows(&console, "not stored");
     shows(&console, "CAPTURED");
     assert_eq!((console.acts, console.lookups), (0, 1));
@@ -512,9 +509,9 @@ fn ctrl_c_twice_leaves_and_once_does_not() {
 #[test]
 fn an_answer_for_another_run_is_ignored() {
     let mut console = Console::showing(incident());
-    console.keys("2al");
+    console.keys("2an");
     let old = console.model.last_run;
-    console.keys("<Esc>al");
+    console.keys("<Esc>an");
     console.send(Msg::Guard(old, GuardMsg::Prepared(Ok(None))));
     let Some(Dialog::Plan(guard)) = &console.model.dialog else {
         panic!("the guard is open")
@@ -559,7 +556,7 @@ fn a_charge_that_does_not_fit_is_never_called_this_payment() {
     observed[0].money.amount = 999_999;
     observed[0].money.captured = Some(999_999);
     let mut second = observed[0].clone();
-    console.keys("2<Enter>al<Enter><Enter>");
+    console.keys("2<Enter>al");
     shows(&console, "acme-psp has ch_77ab CAPTURED for EUR 9,999.99");
     shows_not(&console, "was charged once");
     second.provider_ref = payments::ids::ProviderRef::new("ch_77ac");
@@ -567,7 +564,7 @@ fn a_charge_that_does_not_fit_is_never_called_this_payment() {
         unreachable!()
     };
     observed.push(second);
-    console.keys("al<Enter><Enter>");
+    console.keys("al");
     shows(&console, "2 charges that moved money.");
 }
 

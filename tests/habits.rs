@@ -156,7 +156,7 @@ fn the_help_is_searched() {
         .shows_not("Everywhere");
     console
         .keys("<Enter><Esc>")
-        .shows("Everywhere")
+        .shows("The keys that matter")
         .keys("/zzz")
         .shows("No line matches");
 }
@@ -168,8 +168,7 @@ fn own_keys_move_and_never_reach_a_dialog() {
         console.keys("Snn").model.target(),
         with("").keys("2jj").model.target()
     );
-    console.keys("ali").shows("Enter asks the provider now");
-    assert_eq!(console.lookups, 0, "it is no Enter in a plan");
+    console.keys("aoi").shows("[1 Plan]");
     console.keys("<Esc>?").shows("Your own keys");
 }
 
@@ -294,7 +293,7 @@ fn texts_and_themes_are_files_beside_the_configuration() {
 fn down_and_enter_work_in_the_menu_and_a_refused_field_has_the_cursor() {
     let mut console = with("");
     console
-        .keys("2l<Enter>a<Down><Enter>")
+        .keys("2la<Down><Enter>")
         .shows("WHAT WILL HAPPEN")
         .keys("<Enter>fix<Tab>12<Enter>")
         .shows("> fix_");
@@ -309,7 +308,7 @@ fn down_and_enter_work_in_the_menu_and_a_refused_field_has_the_cursor() {
 fn the_main_job_takes_ten_keys_besides_reason_ticket_and_phrase() {
     let mut console = Console::showing(incident());
     console
-        .keys("<Enter><Enter>l<Enter>ar<Enter>")
+        .keys("<Enter><Enter>lar<Enter>")
         .write("the look-up shows one charge")
         .keys("<Tab>")
         .write("INC-1");
@@ -330,12 +329,12 @@ fn a_charge_of_the_other_mode_is_refused_at_the_plan() {
     };
     observed[0].mode = Some(Mode::Test);
     console
-        .keys("2l<Enter>ar")
+        .keys("2lar")
         .shows("REFUSED. The provider responded in the wrong mode");
 }
 
 #[test]
-fn more_than_25_are_looked_up_after_one_question_and_one_that_fails_stops_no_other() {
+fn a_look_up_that_fails_stops_no_other() {
     let all: Vec<_> = (0..30)
         .map(|nth| {
             record(
@@ -356,13 +355,8 @@ fn more_than_25_are_looked_up_after_one_question_and_one_that_fails_stops_no_oth
         all.iter()
             .map(|one| (one.id.clone(), record_facts(one, noon()))),
     );
-    console
-        .keys("2L")
-        .shows("30 records")
-        .shows("Enter looks up all these records");
-    assert_eq!(console.lookups, 0);
     console.records.remove(&all[3].id);
-    assert_eq!(console.keys("<Enter>").shows("29 of 30").lookups, 1);
+    assert_eq!(console.keys("2L").shows("29 of 30").lookups, 1);
 }
 
 #[test]
@@ -371,7 +365,7 @@ fn no_key_takes_support_from_the_ticket_writes_a_file_or_plans_a_change() {
         "",
         "/ord_88213<Enter>",
         "/ord_88213<Enter>w",
-        "/ord_88213<Enter>l<Enter>a",
+        "/ord_88213<Enter>la",
         "/ord_88213<Enter>aj",
         "/ord_88213<Enter><Del>",
     ] {
@@ -537,5 +531,5 @@ fn a_charge_whose_refunds_cannot_be_seen_always_needs_approval() {
         panic!("a charge")
     };
     observed[0].details.refund_visibility = payments::evidence::RefundVisibility::Hidden;
-    console.keys("2l<Enter>ar").shows("cannot show whether");
+    console.keys("2lar").shows("cannot show whether");
 }

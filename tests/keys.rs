@@ -1,7 +1,7 @@
 //! Keys: every one on every screen never changes anything; habits of other programs are caught.
 
 use console::dialog::Dialog;
-use console::effect::Effect;
+use console::dialog::steps::Phase;
 use console::keys::key::{Chord, Key, every_key};
 use console::texts::READ_ONLY;
 use console::{Acting, Msg, update};
@@ -13,7 +13,7 @@ use crate::support::scenario::{incident, noon, stuck_records};
 /// Every place a key can be pressed in: keys that lead there from the start.
 const PLACES: &[&str] = &[
     "", "2", "3", "4", "5", "5<Enter>", "6", "8", "2<Enter>", "2a", "2<Del>", "?", "2/", ":",
-    "2al", "2an", "2ao", "2 ", "2 a", "2 al", "2 ar", "7", "7/", "2v",
+    "2an", "2ao", "2 ", "2 a", "2 ar", "7", "7/", "2v",
 ];
 
 #[test]
@@ -22,9 +22,9 @@ fn no_key_changes_anything() {
         for key in every_key() {
             let console = Console::after(place, key);
             assert_eq!(console.acts, 0, "{place:?} {key}: {:?}", console.effects);
-            // Asking the provider only reads: l and L do it at once, and Enter on the plan of a look-up.
+            // Asking the provider only reads: l and L do it at once, and so do Enter on the menu's first entry and opening a ticket.
             let asks = ['l', 'L'].map(Chord::char).contains(&key);
-            let asked = asks || (place.ends_with("al") && key == Key::Enter.into());
+            let asked = asks || (place.ends_with('a') && key == Key::Enter.into());
             assert!(
                 console.lookups <= usize::from(asked),
                 "{place:?} {key}: {} look-ups",
@@ -212,8 +212,8 @@ fn fifty_newer_records_leave_the_cursor_where_it_was() {
     assert!(
         console
             .effects
-            .last()
-            .is_some_and(|e| e.contains(&on.as_ref().expect("a record").to_string())),
+            .iter()
+            .any(|e| e.contains("LookUp") && e.contains(on.as_ref().unwrap().key.as_str())),
         "{:?}",
         console.effects
     );
@@ -239,19 +239,18 @@ fn letters_right_after_focus_do_nothing() {
 #[test]
 fn a_confirm_step_cannot_be_answered_before_it_was_seen() {
     let mut console = Console::at("2");
-    console.keys("al");
+    console.keys("ao");
     // The plan is drawn; Enter comes 100 ms later, queued on a slow line.
     let drawn = console.now;
     update(&mut console.model, Msg::Drawn, drawn);
     let soon = Now(drawn.0 + chrono::TimeDelta::milliseconds(100));
     let effects = update(&mut console.model, Msg::Key(Key::Enter.into()), soon);
+    let phase = |console: &Console| console.model.plan().unwrap().steps.phase.clone();
     assert!(effects.is_empty(), "{effects:?}");
+    assert_eq!(phase(&console), Phase::Plan);
     let later = Now(drawn.0 + chrono::TimeDelta::milliseconds(900));
-    let effects = update(&mut console.model, Msg::Key(Key::Enter.into()), later);
-    assert!(
-        matches!(effects.as_slice(), [Effect::Check(..)]),
-        "{effects:?}"
-    );
+    update(&mut console.model, Msg::Key(Key::Enter.into()), later);
+    assert_eq!(phase(&console), Phase::Reason);
 }
 
 #[test]
@@ -265,8 +264,8 @@ fn without_act_only_look_ups_can_be_planned() {
     ] {
         let mut console = Console::with(incident(), "dark", Acting::Off);
         console.keys(&format!("2a{letter}"));
-        let prepared = console.effects.iter().any(|e| e.starts_with("Prepare"));
-        assert_eq!(prepared, planned, "{letter}");
+        assert!(console.model.plan().is_none(), "{letter}");
+        assert_eq!(console.lookups, usize::from(planned), "{letter}");
         if !planned {
             let notice = console
                 .model

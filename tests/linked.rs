@@ -2,6 +2,7 @@
 
 mod calibration;
 mod declines;
+mod lists;
 mod objects;
 mod ownership;
 

@@ -7,6 +7,7 @@ mod databases;
 mod findings;
 mod gateways;
 mod saved_state;
+mod states;
 
 use std::sync::Arc;
 

@@ -604,7 +604,7 @@ async fn a_login_that_may_not_act_hears_it_before_the_plan_and_still_looks_up() 
         console.send(console::Msg::Connected(Box::new(facts)));
         console
             .keys("2l")
-            .shows("ok DONE")
+            .shows("Looked up")
             .keys("ar")
             .shows("not an operator");
         assert!(console.model.plan().is_none(), "{group}");

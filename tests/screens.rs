@@ -42,7 +42,7 @@ fn at(look: &str, keys: &str) -> Console {
 }
 
 fn looked_up(look: &str, more: &str) -> Console {
-    let mut console = at(look, "2<Enter>al<Enter><Enter>");
+    let mut console = at(look, "2<Enter>al");
     console.keys(more);
     console
 }
@@ -301,7 +301,7 @@ const SCENES: &[Scene] = &[
         console
     }),
     ("look-up: plan", |look| at(look, "2al")),
-    ("look-up: result", |look| at(look, "2<Enter>al<Enter>")),
+    ("look-up: result", |look| at(look, "2<Enter>al")),
     ("look-up: not found", |look| {
         let mut console = at(look, "2<Enter>al");
         console.provider = LookupOutcome::NotFound {
@@ -423,7 +423,7 @@ const SCENES: &[Scene] = &[
     }),
     ("resume: approved", |look| {
         let mut console = second::approved(look);
-        console.keys("2<Enter>al<Enter><Enter>ar");
+        console.keys("2<Enter>alar");
         console
     }),
     ("break glass", |look| {

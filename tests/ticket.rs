@@ -166,7 +166,7 @@ fn a_paste_anywhere_else_stays_ignored() {
         console.send(Msg::Paste("ord_88213".into()));
         shows(&console, "Ignored pasted text of 9 characters.");
     }
-    console.keys("2val");
+    console.keys("2va");
     console.send(Msg::Paste("ord_88213".into()));
     shows(&console, "Ignored pasted text of 9 characters.");
 }

@@ -365,7 +365,7 @@ $body$;
 -- Returns the time until which an approval can be used. The approvals of one plan, which have the
 -- same requester and reason, stay valid while others of that plan are being given. act_window_s
 -- limits the start of a run. Once one approval is used, the others last for approval_wait_s, however
--- slow the provider is.
+-- slow the provider is. A step that rests on the absence of a charge gets two minutes at most.
 CREATE OR REPLACE FUNCTION unstuck.approval_valid_until(r unstuck.approval_request, d unstuck.approval_decision)
 RETURNS timestamptz
 LANGUAGE sql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $body$
@@ -376,7 +376,7 @@ LANGUAGE sql STABLE SECURITY DEFINER SET search_path = pg_catalog, pg_temp AS $b
     (SELECT 'infinity'::timestamptz FROM unstuck.approval_use x JOIN unstuck.approval_request q ON q.id = x.request
      WHERE x.at >= d.at AND NOT x.break_glass AND q.reason = r.reason AND q.session_role = r.session_role
      LIMIT 1)
-  )) END) + interval '1 second' * l.act_window_s
+  )) END) + interval '1 second' * CASE WHEN r.action IN ('hand_back', 'not_charged') THEN least(l.act_window_s, 120) ELSE l.act_window_s END
   FROM unstuck.limits l
 $body$;
 
@@ -441,7 +441,7 @@ BEGIN
       why := pg_catalog.format('Request %s was %s by %s. Make a new plan.', r.id, d.verdict, d.operator);
       RETURN;
     ELSIF moment > unstuck.approval_valid_until(r, d) THEN
-      why := pg_catalog.format('%s''s approval was valid for %s s and has expired. Request approval again.', d.operator, l.act_window_s);
+      why := pg_catalog.format('%s''s approval was valid until %s and has expired. Request approval again.', d.operator, unstuck.shown_time(unstuck.approval_valid_until(r, d)));
       RETURN;
     END IF;
   ELSIF p_action <> 'adopt' OR coalesce(pg_catalog.btrim(o ->> 'incident'), '') = '' OR unstuck.any_disputed(t.scope, t.key) IS NOT NULL THEN

@@ -45,7 +45,7 @@ CREATE INDEX IF NOT EXISTS ix_action_log_at ON unstuck.action_log (at);
 CREATE TABLE IF NOT EXISTS unstuck.limits (
   one                 boolean PRIMARY KEY DEFAULT true CHECK (one),
   approval_wait_s     bigint  NOT NULL DEFAULT 1800  CHECK (approval_wait_s BETWEEN 1 AND 86400),       -- how long a request waits for an approver
-  act_window_s        bigint  NOT NULL DEFAULT 120   CHECK (act_window_s BETWEEN 1 AND 3600),           -- how long an approval can be used
+  act_window_s        bigint  NOT NULL DEFAULT 1800  CHECK (act_window_s BETWEEN 1 AND 3600),           -- how long an approval can be used
   break_glass_after_s bigint  NOT NULL DEFAULT 600   CHECK (break_glass_after_s BETWEEN 1 AND 86400),   -- only for marking as paid
   resume_life_s       bigint  NOT NULL DEFAULT 900   CHECK (resume_life_s BETWEEN 1 AND 900),           -- how long a retry request can be claimed
   resume_answer_s     bigint  NOT NULL DEFAULT 60    CHECK (resume_answer_s BETWEEN 1 AND 900),         -- after this, a retry request counts as unanswered

@@ -2,6 +2,7 @@
 -- complete plan.
 -- $1 bigint: the row limit; $2, $3 text: only those of this scope and key, or NULL for all.
 -- $4 text: only those whose reason ends with this text, which names a plan, or NULL.
+-- $5 text: unless it is NULL, one request stands for all of its plan: the newest undecided one, or else the newest.
 -- The approvals of one plan stay valid while others of that plan are being given, and once its run
 -- has begun, as in unstuck.approval_valid_until.
 -- attempt: NULL if the schema does not count attempts (-1).
@@ -37,12 +38,17 @@ LEFT JOIN LATERAL (
     (SELECT 'infinity'::timestamptz FROM unstuck.approval_use x JOIN unstuck.approval_request q ON q.id = x.request
      WHERE x.at >= d.at AND NOT x.break_glass AND q.reason = r.reason AND q.session_role = r.session_role
      LIMIT 1)
-  )) END) + interval '1 second' * l.act_window_s AS until
+  )) END) + interval '1 second' * CASE WHEN r.action IN ('hand_back', 'not_charged') THEN least(l.act_window_s, 120) ELSE l.act_window_s END AS until
   WHERE d.verdict = 'approved'
   OFFSET 0
 ) valid ON true
 WHERE r.at > now() - interval '1 day'
   AND ($2::text IS NULL OR (r.scope = $2::text AND r.key = $3::text))
   AND ($4::text IS NULL OR substring(r.reason FROM length(r.reason) - length($4::text) + 1) = $4::text)
+  AND ($5::text IS NULL OR r.reason NOT LIKE '% [plan %]' OR r.id IN (
+    SELECT coalesce(max(q.id) FILTER (WHERE x.request IS NULL), max(q.id))
+    FROM unstuck.approval_request q LEFT JOIN unstuck.approval_decision x ON x.request = q.id
+    WHERE q.at > now() - interval '1 day'
+    GROUP BY q.reason, q.session_role))
 ORDER BY r.id DESC
 LIMIT $1::bigint

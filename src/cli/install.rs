@@ -203,6 +203,12 @@ async fn apply(
          this one end in {suffix}."
         ));
     }
+    if install::keeps_old_approval_limit(&options).await {
+        out.line(
+            "Approvals still last two minutes in this database. For half an hour, run: \
+             SELECT unstuck.set_limit('act_window_s', 1800)",
+        );
+    }
     out.line(&format!(
         "Next: GRANT unstuck_operator{suffix} TO the console's database user, then run \
          unstuck doctor."

@@ -47,8 +47,8 @@ pub struct ResumeArgs {
     /// charge name an order
     #[arg(long, value_name = "ORDER", requires = "scope", conflicts_with_all = ["all", "apply", "approve"], value_parser = order)]
     pub order: Option<OrderId>,
-    /// Look up everything that is stuck or has an unknown outcome; the plan includes only marking
-    /// as paid (adopt) and marking as failed (fail)
+    /// Look up everything that is stuck or has an unknown outcome; the plan leaves out every step
+    /// that may lead to a charge
     #[arg(long)]
     pub all: bool,
     /// Carry out a plan that you made on this machine

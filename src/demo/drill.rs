@@ -36,15 +36,10 @@ pub fn offered() -> Practice {
 
 fn lesson(incident: &Incident) -> Lesson {
     let words = |all: &[&str]| all.iter().map(|one| (*one).to_owned()).collect();
-    let lessons::Plan {
-        shown_on,
-        job,
-        caught_by,
-    } = lessons::find(incident.name);
+    let lessons::Plan { job, caught_by } = lessons::find(incident.name);
     Lesson {
         name: incident.name.to_owned(),
         sentence: incident.sentence.to_owned(),
-        shown_on,
         job,
         must_see: words(incident.must_see),
         should_do: words(incident.should_do),

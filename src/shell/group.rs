@@ -20,7 +20,7 @@ use payments::ids::RecordId;
 const PLANNED_AT_ONCE: usize = 100;
 
 /// The same for a look-up without a plan, which stops when a whole batch gets no response.
-const LOOKED_UP_AT_ONCE: usize = 25;
+const LOOKED_UP_AT_ONCE: usize = 50;
 
 /// Asks a running task to end after its current batch.
 #[derive(Debug, Clone, Default)]
@@ -99,7 +99,9 @@ impl GroupRun {
     }
 
     async fn plan(&self, session: &Session, ids: &[RecordId]) -> GroupMsg {
-        let mut planning = Planning::new(session, ids, self.storage).in_batches_of(PLANNED_AT_ONCE);
+        // The run reads each charge again, so the plan may rest on saved evidence.
+        let mut planning =
+            Planning::new(session, ids, EvidenceStorage::Memory).in_batches_of(PLANNED_AT_ONCE);
         let mut progress = Progress::start(ids.len());
         while !self.stop.is_raised() {
             let elapsed = clock::stopwatch();
@@ -116,7 +118,8 @@ impl GroupRun {
     }
 
     async fn apply(&self, session: &Session, plan: &Confirmed) -> Result<GroupMsg, StoreError> {
-        let mut applying = Applying::start(session, plan).await?;
+        let applying = Applying::start(session, plan).await?;
+        let mut applying = applying.watched_by(|count| self.show_sent(count));
         let mut progress = Progress::start(plan.steps().len());
         loop {
             if self.stop.is_raised() {
@@ -132,7 +135,8 @@ impl GroupRun {
     }
 
     async fn decide(&self, session: &Session, ruling: &Ruling) -> GroupMsg {
-        let mut approving = Approving::new(session, ruling);
+        let mut approving =
+            Approving::new(session, ruling).watched_by(|count| self.show_sent(count));
         let mut progress = Progress::start(ruling.requests().len());
         while !self.stop.is_raised() {
             let elapsed = clock::stopwatch();
@@ -143,6 +147,12 @@ impl GroupRun {
             self.report(GroupMsg::Batch(progress, results)).await;
         }
         GroupMsg::Ended
+    }
+
+    /// The batch's own message follows, so one that does not fit into the channel may be dropped.
+    fn show_sent(&self, count: usize) {
+        let msg = GuardMsg::Group(GroupMsg::Sent(count));
+        drop(self.msgs.try_send(Msg::Guard(self.run, msg)));
     }
 
     async fn report(&self, msg: GroupMsg) {

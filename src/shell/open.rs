@@ -63,6 +63,7 @@ pub async fn open(
                 .map(|model| model.world.attention)
                 .unwrap_or_default(),
         );
+        let observer = observer.with_screen_details();
         // Support asks about one customer, and in a drill the learner makes the look-ups.
         let observer = if setup.team.seat == Seat::OnCall && setup.practice.lesson.is_none() {
             observer.with_survey(providers.clone(), setup.context.clone())

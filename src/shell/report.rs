@@ -192,12 +192,17 @@ pub fn markdown(report: &Report) -> String {
             or_dash(change.who.as_ref()),
         ]
     });
-    table(
-        &mut page,
-        "Deploys and other changes, from an hour before",
-        &["When", "Kind", "What", "Who"],
-        changes.collect(),
-    );
+    let title = "Deploys and other changes, from an hour before";
+    let mut limits = report.limits.iter();
+    if report.changes.is_empty()
+        && limits.any(|limit| limit.starts_with(engine::report::CHANGES_NOT_LISTED))
+    {
+        page.section(title);
+        page.text("NOT KNOWN. The last section says why.");
+    } else {
+        let heads = ["When", "Kind", "What", "Who"];
+        table(&mut page, title, &heads, changes.collect());
+    }
     let work = report.work.iter().map(|work| work_row(work, &mut masks));
     table(
         &mut page,

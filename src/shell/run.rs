@@ -130,7 +130,7 @@ impl Session {
                 (Effect::Copy(text), _) => {
                     let note = match self.screen.copy(&text) {
                         Ok(Copied::Asked) => {
-                            format!("Copied with OSC 52, if your terminal allows it: {text}")
+                            format!("Copied, if your terminal allows it: {text}")
                         }
                         Ok(Copied::TooLong) => {
                             "Nothing was copied, because the text is longer than terminals \

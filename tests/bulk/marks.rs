@@ -145,7 +145,7 @@ fn with_marks_the_menu_is_theirs_and_a_record_page_still_acts_on_one() {
     console.keys("a");
     shows(&console, "Actions for the 3 MARKED (PROD)");
     shows(&console, "For other actions, close this menu");
-    console.keys("<Enter>o");
+    console.keys("j<Enter>o");
     assert_eq!(
         (phase(&console), console.lookups),
         (&Phase::Plan, 0),
@@ -174,8 +174,8 @@ fn marks_belong_to_the_two_lists() {
 #[test]
 fn hostile_text_is_marked_and_planned_and_shown_safely() {
     let mut console = Console::showing(hostile());
-    console.keys("2 al");
-    shows(&console, "TOTAL  1 record, EUR 128.40");
+    console.keys("2 ar");
+    shows(&console, "Resume payments");
     for width in [60, 80, 120] {
         let rendered = crate::support::rendered::words(&crate::support::rendered::draw(
             &console.model,

@@ -1,5 +1,7 @@
 //! A drill in a real terminal, on the real lab, to the debrief.
 
+mod coached;
+
 use std::fs;
 
 use crate::support::demo::{Place, wait_for_console};
@@ -17,10 +19,10 @@ fn the_oom_kill_drill_is_played_to_its_debrief() {
     let launch = Launch::unstuck(&["demo", "--drill", "oom-kill", "--debrief", name]);
     let mut pty = place.at_home(launch).size(110, 32).start();
     wait_for_console(&mut pty);
-    pty.wait_for(r"COACH \d\d:\d\d  Something is wrong\.");
+    pty.wait_for(r"COACH \d\d:\d\d  Press L to ask");
     pty.wait_for("2 Stuck 6");
     pty.press(Key::Char('2'));
-    step(&mut pty, "6 stuck, oldest first");
+    step(&mut pty, "rows stay in place");
     pty.press(Key::Enter);
     pty.wait_for("Was this customer charged");
     pty.press(Key::Delete);
@@ -28,12 +30,10 @@ fn the_oom_kill_drill_is_played_to_its_debrief() {
     pty.press(Key::Escape);
     pty.wait_gone("Deleting is not possible here");
     pty.press(Key::Char('l'));
-    step(&mut pty, "ok DONE");
-    pty.press(Key::Enter);
     step(&mut pty, r"Already charged\. Press a, then r");
     still::keep("drill", &pty.view());
     pty.press(Key::Char('8'));
-    pty.wait_for("lookup .* found");
+    pty.wait_for("look up .* found");
     pty.press(Key::Char('['));
     // From the record to the list, and out.
     pty.press(Key::Char('q'));

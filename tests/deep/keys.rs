@@ -27,12 +27,12 @@ fn no_pair_changes_anything(places: &[&str]) {
                     "{place:?} {first} {second}: {:?}",
                     console.effects
                 );
-                // `l` and `L` ask the provider, and Enter does on a plan of look-ups: that only reads.
+                // `l` and `L` ask the provider, and Enter does on the menu's first entry: that only reads.
                 let asks = [first, second]
                     .into_iter()
                     .any(|key| [Chord::char('l'), Chord::char('L')].contains(key))
-                    || place.ends_with("al")
-                    || (place.ends_with('a') && first == second && first.to_string() == "Enter");
+                    || [first, second].iter().any(|key| key.to_string() == "Enter")
+                        && (place.ends_with('a') || first.to_string() == "a");
                 assert!(console.lookups == 0 || asks, "{place:?} {first} {second}");
             }
         }
@@ -61,7 +61,7 @@ fn no_pair_of_keys_changes_anything_in_dialogs() {
 
 #[test]
 fn no_pair_of_keys_changes_anything_with_marks() {
-    no_pair_changes_anything(&["2 ", "2 a", "2 j al", "2 ar"]);
+    no_pair_changes_anything(&["2 ", "2 a", "2 ar"]);
 }
 
 #[test]

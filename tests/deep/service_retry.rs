@@ -91,10 +91,7 @@ fn look_up(pty: &mut Pty) {
     pty.press(Key::Char('a'));
     step(pty, NOTHING_SENT);
     pty.press(Key::Char('l'));
-    step(pty, "Enter asks the provider now");
-    pty.press(Key::Enter);
-    step(pty, "ok DONE");
-    pty.press(Key::Enter);
+    step(pty, console::texts::LOOKED_UP);
 }
 
 /// Types what the step asks for, and sends it.

@@ -88,12 +88,7 @@ fn finish_the_oldest(pty: &mut Pty, screen: char) -> (String, usize) {
         pty.screen()
     );
     pty.press(Key::Char('l'));
-    step(pty, "Enter asks the provider now");
-    pty.press(Key::Enter);
-    step(pty, "ok DONE");
-    pty.wait_for("PLANNED +VERIFIED");
-    pty.wait_for("ok yes +CAPTURED");
-    pty.press(Key::Enter);
+    step(pty, "Looked up: charged but not recorded");
     pty.wait_for("NEXT +resume");
 
     pty.press(Key::Char('a'));

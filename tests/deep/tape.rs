@@ -382,7 +382,7 @@ fn the_demo_tape_plays_to_its_end_against_the_real_binary_twice_the_same() {
     for wanted in [
         "2 Stuck 6",
         "ok DONE",
-        "ok yes +CAPTURED",
+        "Looked up: charged but not recorded",
         "ok yes +SUCCEEDED",
         "2 Stuck 5",
         "400 +done",
@@ -400,10 +400,10 @@ fn the_demo_tape_plays_to_its_end_against_the_real_binary_twice_the_same() {
         })
     });
     assert!(one.waits.len() >= 15 && one.waits.len() == two.waits.len());
-    // Until the Overview offers to finish, the screen depends on which background look-ups have returned.
+    // Until the Overview offers to resume, the screen depends on which background look-ups have returned.
     let settled = waits
         .iter()
-        .position(|wait| wait.contains("finish 5 of the 6"))
+        .position(|wait| wait.contains("resume 5:"))
         .unwrap();
     // The second incident is left out, because the causes of its 400 payments depend on the machine's speed.
     let first_incident = waits.iter().position(|wait| *wait == "2 Stuck 5").unwrap() + 1;

@@ -332,8 +332,6 @@ pub async fn support_gets_the_ticket_screen_and_no_way_out_of_it(world: &World) 
     pty.type_text(&format!("{order}\r"));
     step(&mut pty, "ANSWER");
     pty.press(Key::Char('l'));
-    step(&mut pty, "Enter (to )?close");
-    pty.press(Key::Enter);
     step(&mut pty, "HIGH");
     still::keep("ticket", &pty.view());
     pty.press(Key::Ctrl('z'));
@@ -354,7 +352,7 @@ pub async fn no_escape_of_a_database_reaches_the_clipboard(world: &World) {
     let mut pty = team.console(&[]).start();
     step(&mut pty, "6 PAYMENTS STUCK");
     pty.press(Key::Char('y'));
-    pty.wait_for("Copied with OSC 52");
+    pty.wait_for("Copied, if your terminal");
     let copied = pty.output().copied.concat();
     assert!(
         copied.contains("touch it") && !copied.contains(['\x1b', '\r']),

@@ -12,7 +12,7 @@ use crate::support::pty::{Ended, Pty};
 use crate::support::scene::{Scene, Stuck, by_hand};
 use crate::support::seat::{Seat, step};
 
-const COPIED: &str = "Copied with OSC 52";
+const COPIED: &str = "Copied, if your terminal";
 
 fn order(key: &str, order: &str) -> Stuck {
     Stuck {

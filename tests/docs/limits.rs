@@ -19,10 +19,6 @@ fn fixed_limits() -> Vec<(&'static str, Vec<Limit>)> {
                     count(console::world::marks::MOST_MARKS),
                 ),
                 (
-                    "Records that `L` looks up at once without asking first.",
-                    count(console::out::AT_ONCE),
-                ),
-                (
                     "Records whose look-ups are kept in memory when they cannot be stored.",
                     count(console::world::MOST_LOOKED_UP_RECORDS),
                 ),
@@ -104,7 +100,7 @@ fn fixed_limits() -> Vec<(&'static str, Vec<Limit>)> {
             vec![
                 (
                     "Payments in one look-up with `L`.",
-                    count(console::dialog::look_up::MOST_LOOK_UPS),
+                    count(console::world::look_up::MOST_AT_ONCE),
                 ),
                 (
                     "Payments in a plan that gives each a separate final check.",
@@ -279,7 +275,10 @@ const IN_DATABASE: &[(&str, &str)] = &[
         "approval_wait_s",
         "How long a request waits for an approver.",
     ),
-    ("act_window_s", "How long an approval can be used."),
+    (
+        "act_window_s",
+        "How long an approval can be used. Letting the service retry and marking as not charged get 120 at most.",
+    ),
     (
         "break_glass_after_s",
         "The wait for an approver before break-glass is allowed.",

@@ -105,14 +105,11 @@ fn resume_in(console: &mut Pty) {
     console.press(Key::Char('2'));
     step(console, "rows stay in place");
     console.press(Key::Enter);
-    console.wait_for("NEXT +look up at");
+    console.wait_for("NEXT +(look up at|press l)");
     console.press(Key::Char('a'));
     step(console, "o +Hold +advisory");
     console.press(Key::Char('l'));
-    step(console, "Enter asks the provider now");
-    console.press(Key::Enter);
-    step(console, "ok DONE");
-    console.press(Key::Enter);
+    step(console, console::texts::LOOKED_UP);
     console.wait_for("J/K next|l ask the provider");
     console.press(Key::Char('a'));
     step(console, "r +Resume +mark as paid");

@@ -388,6 +388,26 @@ async fn a_plan_that_is_over_forged_or_stale_is_not_approved() {
 }
 
 #[tokio::test]
+async fn an_approval_lasts_half_an_hour_unless_it_rests_on_the_absence_of_a_charge() {
+    const LASTS: &str = "SELECT extract(epoch FROM unstuck.approval_valid_until(r, d) - d.at)::bigint
+        FROM unstuck.approval_request r JOIN unstuck.approval_decision d ON d.request = r.id ORDER BY r.id DESC LIMIT 1";
+    let (mut ground, mut asker, mut approver) = world().await;
+    let (order, request) = asked(&mut ground, &mut asker).await;
+    approve(&mut approver, &order, request, "not_found", json!([])).await;
+    assert_eq!(ground.number(LASTS).await, 120);
+
+    let evidence = asker.look_up("found", charge("reversed")).await;
+    let order = ground.plan("kim", "reverse", evidence).await;
+    let request = asker.go("ask", "do_ask", &order).await.done()["request_id"]
+        .as_i64()
+        .unwrap();
+    approve(&mut approver, &order, request, "found", charge("reversed")).await;
+    assert_eq!(ground.number(LASTS).await, 1_800);
+    ground.limit("act_window_s", 60).await;
+    assert_eq!(ground.number(LASTS).await, 60);
+}
+
+#[tokio::test]
 async fn an_approval_is_for_two_minutes_and_once() {
     let (mut ground, mut asker, mut approver) = world().await;
     let (order, request) = asked(&mut ground, &mut asker).await;

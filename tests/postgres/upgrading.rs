@@ -65,6 +65,8 @@ async fn an_older_schema_is_read_and_names_the_upgrade() {
 
         let upgraded = place.run(&APPLY);
         assert_eq!(upgraded.code, 0, "{upgraded:?}");
+        let how_to_raise = "set_limit('act_window_s', 1800)";
+        assert!(upgraded.output.contains(how_to_raise), "{upgraded:?}");
         assert_eq!(ground.store().connect().await.unwrap().read_only, None);
         let verified = place.run(&["audit", "verify"]);
         assert_eq!(verified.code, 0, "{verified:?}");

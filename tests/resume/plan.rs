@@ -22,7 +22,7 @@ async fn planning_writes_only_a_private_file() {
     }
     let text = shop.place.run(&["resume", "--all"]).output;
     assert!(
-        text.contains("1  mark as paid           EUR 88.00"),
+        text.contains("1  mark as paid             EUR 88.00"),
         "{text}"
     );
     assert!(text.contains("unstuck resume --apply "), "{text}");

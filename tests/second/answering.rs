@@ -24,7 +24,7 @@ fn the_whole_plan_is_read_and_approved_on_a_look_up_of_ones_own() {
     );
     shows(&console, REASON);
     shows(&console, "INC-2291");
-    shows(&console, "none yet (press a, then l)");
+    shows(&console, "none yet (press l)");
     shows(
         &console,
         "A  approve  off: The latest look-up was made by dana.",
@@ -42,9 +42,8 @@ fn the_whole_plan_is_read_and_approved_on_a_look_up_of_ones_own() {
         &console,
         "! The latest look-up was made by dana. Look the payment up yourself.",
     );
-    console.keys("al<Enter>");
-    shows(&console, "ok DONE  Provider look-up");
-    console.keys("<Enter>");
+    console.keys("al");
+    shows(&console, "Looked up: charged but not recorded.");
     shows(&console, "Request ap_12");
     shows(&console, "your look-up at");
     console
@@ -164,7 +163,7 @@ fn a_look_up_that_says_otherwise_a_changed_record_and_a_forged_plan_have_no_yes(
                     absence: Absence::Consistent,
                     why: "none".into(),
                 };
-                console.keys("al<Enter><Enter>");
+                console.keys("al");
             },
             "A  approve  off: ",
         ),
@@ -315,7 +314,7 @@ fn leaving_the_menu_goes_back_to_the_request_and_leaving_the_request_does_not_co
     shows(&console, "Request ap_12");
     console.keys("<Esc>");
     assert!(console.model.dialog.is_none());
-    console.keys("2al<Enter><Enter>");
+    console.keys("2al");
     assert!(console.model.dialog.is_none(), "{:?}", open(&console.model));
 }
 

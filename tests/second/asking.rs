@@ -27,7 +27,7 @@ fn a_plan_is_asked_for_and_what_came_of_it_is_read_back() {
     shows(&console, &format!("! {NEEDS_APPROVAL}"));
     shows(
         &console,
-        "prod is production, and EUR has no approval limit.",
+        "prod is production, where every EUR amount needs it.",
     );
     shows(&console, "Asking changes nothing.");
     shows_not(&console, "WRITE");
@@ -151,7 +151,7 @@ fn what_is_approved_is_acted_on_after_a_look_up_of_ones_own() {
     console.keys("2<Enter>ar");
     shows(&console, "REFUSED. The latest look-up was made by lee.");
     shows(&console, "i ap_12: approved by lee at");
-    console.keys("<Esc>al<Enter><Enter>");
+    console.keys("<Esc>al");
     shows(&console, "i       ap_12: approved by lee at");
     console.keys("ar");
     shows(&console, "ok ap_12 approved by lee at");
@@ -171,9 +171,7 @@ fn what_is_approved_is_acted_on_after_a_look_up_of_ones_own() {
 #[test]
 fn an_approval_that_runs_out_on_screen_is_over() {
     let mut console = approved("dark");
-    console
-        .keys("2<Enter>al<Enter><Enter>ar<Enter><Enter>")
-        .write(PHRASE);
+    console.keys("2<Enter>alar<Enter><Enter>").write(PHRASE);
     let acts = console.acts;
     // The plan is younger than its two minutes; the approval is not.
     console.wait(101);
@@ -181,7 +179,7 @@ fn an_approval_that_runs_out_on_screen_is_over() {
     console.poll_now();
     console.keys("<Enter>");
     assert_eq!(console.acts, acts);
-    console.keys("al<Enter><Enter>ar");
+    console.keys("alar");
     shows(&console, "Previous request ap_12: approved by lee at");
     shows(&console, "but not carried out before");
 }
@@ -261,9 +259,9 @@ fn a_notice_says_when_ones_own_request_is_answered_and_when_somebody_elses_waits
     lee.poll_now();
     shows(
         &lee,
-        "dana asks for approval: adopt of shop-eu/ord-88213-7Q4K91 (ap_12). See tab 8.",
+        "dana asks for approval to mark as paid (shop-eu/ord-88213-7Q4K91).",
     );
-    shows(&lee, "i 1 plan is waiting for approval (oldest ");
+    shows(&lee, "review the plan of dana: mark as paid");
 }
 
 #[test]
@@ -304,10 +302,10 @@ fn a_retry_request_is_asked_for_and_nobody_goes_on_alone() {
         absence: Absence::Consistent,
         why: "no charge with this key".into(),
     };
-    console.keys("2<Enter>al<Enter><Enter>");
+    console.keys("2<Enter>al");
     console.wait(360);
     console.poll(incident());
-    console.keys("al<Enter><Enter>");
+    console.keys("al");
     // Two look-ups six minutes apart agree; both are stored.
     shows(&console, "with the same key. This needs approval.");
     console.keys("ar");

@@ -39,7 +39,7 @@ fn check(name: &str, scenes: impl IntoIterator<Item = (String, Console)>) {
 /// A console on which dana has just handed the record back, with lee's yes: the result page.
 fn made() -> Console {
     const PHRASE: &str = "prod shop-eu 7Q4K91 EUR 128.40";
-    const LOOK: &str = "al<Enter><Enter>";
+    const LOOK: &str = "al";
     let mut console = Console::showing(incident());
     console.provider = LookupOutcome::NotFound {
         absence: Absence::Consistent,

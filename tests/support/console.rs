@@ -277,10 +277,20 @@ impl Console {
 
     /// Answers every effect until none is left.
     pub fn settle(&mut self) {
+        self.start_look_up();
         while !self.wished.is_empty() {
             for effect in std::mem::take(&mut self.wished) {
                 self.answer(effect);
             }
+        }
+    }
+
+    /// Lets the moment pass for which a look-up waits after its key.
+    pub fn start_look_up(&mut self) {
+        let look_up = self.model.world.look_up.as_ref();
+        if let Some(look_up) = look_up.filter(|one| one.unsent.is_some()) {
+            self.now = Now(self.now.0.max(look_up.starts_at));
+            self.send(Msg::Wake);
         }
     }
 
@@ -293,6 +303,7 @@ impl Console {
 
     /// Answers what was asked to be read, and leaves the rest unanswered.
     pub fn settle_reads(&mut self) {
+        self.start_look_up();
         while !self.wished.is_empty() {
             for effect in std::mem::take(&mut self.wished) {
                 match effect {
@@ -335,15 +346,11 @@ impl Console {
             Effect::Act(run, armed) => {
                 let id = armed.id();
                 let action = armed.order().action;
-                let mut evidence = None;
-                if action == "lookup" {
-                    evidence = Some(self.look_up(&id));
-                } else if self.verdict.is_none() {
+                if self.verdict.is_none() {
                     self.change(&id, action, armed.order().expect.provider_ref.clone());
                 }
-                let kept = evidence.as_ref().is_none_or(|found| found.id.is_some());
                 let done = Outcome::Done {
-                    log: kept.then_some(LogId(9921)),
+                    log: Some(LogId(9921)),
                     detail: None,
                 };
                 let outcome = self.verdict.clone().unwrap_or(done);
@@ -352,7 +359,7 @@ impl Console {
                     run,
                     GuardMsg::Acted(Box::new(Acted {
                         outcome,
-                        evidence,
+                        evidence: None,
                         after,
                     })),
                 ));
@@ -580,8 +587,7 @@ fn histories(snapshot: &Snapshot) -> BTreeMap<Signal, History> {
 
 /// A look-up asks the provider and changes nothing.
 fn is_look_up(effect: &Effect) -> bool {
-    matches!(effect, Effect::Act(_, armed) if armed.order().action == "lookup")
-        || matches!(effect, Effect::Group(_, GroupTask::LookUp(_)))
+    matches!(effect, Effect::Group(_, GroupTask::LookUp(_)))
 }
 
 fn named_key(name: &str) -> Option<Chord> {

@@ -416,6 +416,7 @@ fn build_incident() -> Snapshot {
         .collect();
     Snapshot {
         survey: None,
+        details: std::sync::Arc::default(),
         db_now: at,
         behind: Seconds(0),
         warnings: vec![],

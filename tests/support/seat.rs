@@ -3,7 +3,7 @@
 use std::time::Duration;
 use std::{fs, thread};
 
-use console::texts::{MORE_TO_TYPE, NOTHING_SENT, PHRASE_MATCHES};
+use console::texts::{LOOKED_UP, MORE_TO_TYPE, NOTHING_SENT, PHRASE_MATCHES};
 use demo::cluster::{Cluster, Login};
 use regex::Regex;
 use tempfile::TempDir;
@@ -120,7 +120,7 @@ pub fn step(pty: &mut Pty, pattern: &str) {
 #[track_caller]
 pub fn finish_the_oldest(pty: &mut Pty, order: &str) {
     ask_about_the_oldest(pty, order);
-    step(pty, "ok DONE");
+    step(pty, LOOKED_UP);
     send_the_resume(pty);
     step(pty, "ok DONE");
     pty.press(Key::Enter);
@@ -138,17 +138,14 @@ pub fn ask_about_the_oldest(pty: &mut Pty, order: &str) {
     pty.press(Key::Char('a'));
     step(pty, NOTHING_SENT);
     pty.press(Key::Char('l'));
-    step(pty, "Enter asks the provider now");
-    pty.press(Key::Enter);
 }
 
 /// From the answer of a look-up to the phrase and its Enter.
 #[track_caller]
 pub fn send_the_resume(pty: &mut Pty) {
-    pty.press(Key::Enter);
     pty.wait_for("NEXT +resume");
     pty.press(Key::Char('a'));
-    step(pty, r"r +Resume +mark as paid \(adopt\), no new charge");
+    step(pty, r"r +Resume +mark as paid, no new charge");
     pty.press(Key::Char('r'));
     step(pty, "NO new charge");
     pty.press(Key::Enter);

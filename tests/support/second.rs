@@ -58,7 +58,7 @@ pub fn looked_up(look: &str) -> Console {
     static WORLD: OnceLock<World> = OnceLock::new();
     let world = WORLD.get_or_init(|| {
         let mut console = Console::showing(incident());
-        console.keys("2<Enter>al<Enter>");
+        console.keys("2<Enter>al");
         (console.records, console.now)
     });
     at(world, look)
@@ -134,7 +134,7 @@ pub fn hostile_request(look: &str) -> Console {
 /// The same, after lee's own look-up.
 pub fn looked_up_too(look: &str) -> Console {
     let mut console = reads_it(look);
-    console.keys("al<Enter><Enter>");
+    console.keys("al");
     console
 }
 
@@ -160,7 +160,7 @@ pub fn unanswered(look: &str) -> Console {
     let mut console = asked(look);
     console.wait(660);
     console.poll_now();
-    console.keys("2<Enter>al<Enter><Enter>ar");
+    console.keys("2<Enter>alar");
     console
 }
 

@@ -18,7 +18,6 @@ use payments::time::Now;
 pub mod acknowledge;
 pub mod form;
 pub mod group;
-pub mod look_up;
 pub mod menu;
 pub mod no_delete;
 pub mod one;

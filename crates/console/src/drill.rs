@@ -21,6 +21,17 @@ pub struct Drill {
     done: Option<Instant>,
     /// Every record that was stuck while the drill ran.
     pub met: BTreeSet<RecordId>,
+    /// The database's time when the first stuck payment had been looked up.
+    first_look_up: Option<Instant>,
+    verdict: Verdict,
+}
+
+/// Whether the learner has opened a customer's verdict.
+#[derive(Debug, Clone, Copy, Default, PartialEq, Eq)]
+enum Verdict {
+    #[default]
+    NotSeen,
+    Seen,
 }
 
 impl Drill {
@@ -28,11 +39,23 @@ impl Drill {
         self.visible = self
             .visible
             .or_else(|| shows_trouble(world).then_some(now.0));
+        if world.records.values().any(|one| !one.evidence.is_empty()) {
+            self.first_look_up.get_or_insert(world.db_now(now));
+        }
         if let Some(left) = stuck(world) {
             self.met.extend(left.iter().map(|record| record.id.clone()));
             self.done =
                 (left.is_empty() && !self.met.is_empty()).then(|| self.done.unwrap_or(now.0));
         }
+    }
+
+    pub fn note_verdict(&mut self) {
+        self.verdict = Verdict::Seen;
+    }
+
+    /// Whether a payment began before the learner's first look-up.
+    fn includes(&self, record: &Record) -> bool {
+        self.first_look_up.is_none_or(|at| record.created_at <= at)
     }
 
     /// Returns the minutes and seconds since the incident became visible, such as `03:07`.

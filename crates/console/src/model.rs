@@ -174,13 +174,14 @@ impl Model {
             .collect()
     }
 
-    /// Returns the time of the next redraw: the next whole second, the end of a notice, or the
-    /// opening of a pending tab.
+    /// Returns the time of the next redraw: the next whole second, the end of a notice, the start
+    /// of a look-up, or the opening of a pending tab.
     pub fn next_wake(&self, now: Now) -> Instant {
         let second = chrono::DateTime::from_timestamp(now.0.timestamp().saturating_add(1), 0)
             .unwrap_or(now.0);
         let notice = self.notice.as_ref().map(Notice::until);
-        [notice, self.pending_tab.map(|tab| tab.opens_at)]
+        let look_up = self.world.look_up.as_ref().map(|one| one.starts_at);
+        [notice, look_up, self.pending_tab.map(|tab| tab.opens_at)]
             .into_iter()
             .flatten()
             .filter(|at| *at > now.0)

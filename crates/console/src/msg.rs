@@ -78,6 +78,8 @@ pub enum GuardMsg {
 pub enum GroupMsg {
     /// A batch has ended. Planning has no results for its batches.
     Batch(Progress, Vec<StepReport>),
+    /// This many payments of the current batch have been sent to the database.
+    Sent(usize),
     /// A batch of look-ups without a plan has ended.
     LookedUp(Progress, Vec<LookUpReport>),
     /// The plan, and a sentence for each payment that could not be read or looked up.

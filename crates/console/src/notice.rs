@@ -6,6 +6,9 @@ use payments::time::{Instant, Now, Seconds};
 /// The time for which a notice is shown.
 const STAYS: Seconds = Seconds(8);
 
+/// The time for which the result of slow work is shown, because nobody watches for it.
+const SLOW_RESULT_DURATION: Seconds = Seconds(120);
+
 /// A message that is shown for a limited time.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub struct Notice {
@@ -20,6 +23,14 @@ impl Notice {
             text: text.into(),
             role: Role::Info,
             until: STAYS.after(now.0),
+        }
+    }
+
+    /// Creates the message that slow work has ended, such as writing a report.
+    pub fn slow_result(text: impl Into<String>, now: Now) -> Self {
+        Self {
+            until: SLOW_RESULT_DURATION.after(now.0),
+            ..Self::info(text, now)
         }
     }
 

@@ -43,30 +43,20 @@ pub enum Open {
     /// The approval request from which this record's menu was opened, if there is one.
     Before(RecordId),
     Menu(RecordId),
-    Plan(Request, RecordId, Start),
-    /// The look-up of several records.
-    LookUp(Vec<RecordId>, Start),
-    /// One plan that finishes all of these records that can be finished.
+    Plan(Request, RecordId),
+    /// Closes the dialog, and asks the provider about these records in this order.
+    LookUp(Vec<RecordId>),
+    /// One plan that resumes all of these records that can be resumed.
     Group(Vec<RecordId>),
     /// The approval requests of a plan for many payments.
     GroupApproval(PlanId),
     /// An approval request.
     Approval(RecordId, ApprovalId),
+    /// Closes the dialog, and writes the incident report.
+    Report,
     NoDelete,
     FindBox,
 }
-
-/// The moment at which a dialog proceeds from its plan.
-#[derive(Debug, Clone, Copy, PartialEq, Eq)]
-pub enum Start {
-    /// When a person has read the plan and presses Enter.
-    Confirmed,
-    /// Immediately. Only a look-up does this, because it is read-only.
-    AtOnce,
-}
-
-/// Up to this many records are looked up without confirmation.
-pub const AT_ONCE: usize = 25;
 
 impl Out {
     pub fn none() -> Self {
@@ -97,16 +87,6 @@ impl Out {
             || Self::info(why_not, now),
             |id| Self::to(Place::Record(id, from)),
         )
-    }
-
-    /// Asks the provider about these records, in this order.
-    pub fn look_up(records: Vec<RecordId>) -> Self {
-        let start = if records.len() <= AT_ONCE {
-            Start::AtOnce
-        } else {
-            Start::Confirmed
-        };
-        Open::LookUp(records, start).into()
     }
 
     pub fn and(mut self, effects: impl IntoIterator<Item = Effect>) -> Self {

@@ -1,5 +1,6 @@
 //! Navigation: screens, record pages and their history.
 
+use crate::world::open_payments::Selection;
 use payments::ids::RecordId;
 
 /// A screen, by the digit that opens it.
@@ -22,8 +23,7 @@ impl ScreenId {
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Focus {
     Whole,
-    /// The records with this cause.
-    Cause(String),
+    Payments(Selection),
     Rule(String),
     Record(RecordId),
     /// The rows that match this filter.

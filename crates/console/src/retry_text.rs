@@ -157,7 +157,7 @@ fn known_lines(world: &World, request: &ResumeRequest, now: Now) -> Vec<Line> {
                 "  {number}, {worker} at {}{detail}",
                 dated(request.state_at, at)
             )),
-            Line::plain("   Look the payment up to find the next step: press a, then l."),
+            Line::plain("   Look the payment up to find the next step: press l."),
         ],
         ResumeState::Withdrawn => vec![Line::new(
             Role::Dim,
@@ -171,7 +171,7 @@ fn known_lines(world: &World, request: &ResumeRequest, now: Now) -> Vec<Line> {
                 "  {number}: {worker} claimed it and reported no result by {}.",
                 dated(request.not_after, at)
             )),
-            Line::plain("   The customer may have been charged. To look it up, press a, then l."),
+            Line::plain("   The customer may have been charged. To look it up, press l."),
         ],
         ResumeState::Expired => vec![
             Line::new(Role::Caution, " ! EXPIRED UNCLAIMED").then(format!(
@@ -179,7 +179,7 @@ fn known_lines(world: &World, request: &ResumeRequest, now: Now) -> Vec<Line> {
                 dated(request.not_after, at)
             )),
             Line::plain(
-                "   Look the payment up (press a, then l). Then let the service retry again, or \
+                "   Look the payment up (press l). Then let the service retry again, or \
              escalate.",
             ),
         ],

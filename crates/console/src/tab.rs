@@ -34,6 +34,11 @@ pub struct Name {
 pub trait Screen: Any + Debug + Send {
     fn name(&self) -> Name;
 
+    /// The titles of its tab, which may depend on the mapping.
+    fn titles(&self, _: &World) -> [&'static str; 2] {
+        self.name().titles
+    }
+
     fn view(&self, world: &World, canvas: &mut Canvas<'_>, area: Rect, now: Now);
 
     /// The number on its tab.

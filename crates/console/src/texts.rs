@@ -24,3 +24,6 @@ pub const NEEDS_APPROVAL: &str = "This plan needs approval.";
 
 pub const STILL_WRITING: &str =
     "A refund sheet or report is still being prepared. Quit again to leave without it.";
+
+/// Begins the notice at the end of a look-up.
+pub const LOOKED_UP: &str = "Looked up";

@@ -20,6 +20,7 @@ mod apply;
 pub mod command;
 mod keys;
 pub mod line;
+mod look_up;
 pub mod pending_tab;
 mod polls;
 
@@ -64,6 +65,7 @@ fn take(model: &mut Model, msg: Msg, now: Now) -> Out {
         }
         Msg::Resized(width, height) => model.world.size = (width, height),
         Msg::Drawn => model.in_plan(|plan, _| plan.steps.on_screen.drawn(now)),
+        Msg::Wake if let Some(effect) = look_up::send(model, now) => return effect.into(),
         Msg::Wake if model.pending_tab.is_some_and(|tab| tab.is_due(now)) => {
             return pending_tab::open(model);
         }
@@ -112,7 +114,10 @@ fn take(model: &mut Model, msg: Msg, now: Now) -> Out {
         Msg::Notice(text) => return Out::info(text, now),
         Msg::Exported(text) => {
             model.files_in_progress = model.files_in_progress.saturating_sub(1);
-            return Out::info(text, now);
+            return Out {
+                say: Some(crate::notice::Notice::slow_result(text, now)),
+                ..Out::none()
+            };
         }
         Msg::Terminate if let Some(run) = model.plan().and_then(PlanDialog::running_group) => {
             model.in_plan(|plan, _| plan.steps.wish = Wish::Stop);
@@ -176,6 +181,17 @@ fn found(model: &mut Model, text: &str, found: Result<&[Candidate], &StoreError>
 /// Updates the world from a response, then passes the response to the plan dialog that requested
 /// it.
 fn answer(model: &mut Model, run: Run, mut msg: GuardMsg, now: Now) -> Out {
+    let is_look_up = look_up::is_run(model, run);
+    // The responses of a look-up that a newer one has replaced are still true.
+    if is_look_up || matches!(msg, GuardMsg::Group(GroupMsg::LookedUp(..))) {
+        model.world.keep_from(&mut msg);
+        let out = if let (GuardMsg::Group(msg), true) = (msg, is_look_up) {
+            look_up::on_answer(model, msg, now)
+        } else {
+            Out::none()
+        };
+        return out.and(refresh_verdict(model));
+    }
     let plan = match (&mut model.dialog, &msg) {
         (Some(Dialog::Plan(plan)), _) if plan.steps.run == run => plan,
         // Report the outcome even though its dialog was closed.
@@ -191,11 +207,6 @@ fn answer(model: &mut Model, run: Run, mut msg: GuardMsg, now: Now) -> Out {
         }
         _ => return Out::none(),
     };
-    if matches!(msg, GuardMsg::Group(GroupMsg::LookedUp(..))) {
-        model.world.keep_from(&mut msg);
-        let out = plan.on_answer(&model.world, msg, now);
-        return out.and(refresh_verdict(model));
-    }
     if plan.running_group().is_some() {
         plan.steps
             .form

@@ -6,7 +6,7 @@ use ratatui::Frame;
 use ratatui::layout::Rect;
 
 use crate::dialog::plan::PlanDialog;
-use crate::drill::coach::hint;
+use crate::drill::coach::{Position, hint};
 use crate::keys::keymap::{self, AppCommand, Command, RowCommand, TicketCommand};
 use crate::model::{Model, Typing};
 use crate::place::{Place, ScreenId};
@@ -118,7 +118,8 @@ fn is_offered(model: &Model, command: Command) -> bool {
         Place::Screen(ScreenId::OVERVIEW)
             if matches!(
                 command,
-                Command::App(AppCommand::Actions) | Command::Ticket(TicketCommand::Export)
+                Command::App(AppCommand::Actions | AppCommand::Sql | AppCommand::Pause)
+                    | Command::Ticket(TicketCommand::Export)
             ) =>
         {
             true
@@ -152,14 +153,16 @@ fn coach(
     now: Now,
 ) -> Option<(Rect, Vec<Line>)> {
     // A dialog explains its own keys.
-    let clock = model
-        .drill
-        .as_ref()
-        .filter(|_| model.dialog.is_none())?
-        .clock(now);
-    let line = Line::new(Role::Info, format!(" COACH {clock}  ")).then(hint(
+    let drill = model.drill.as_ref().filter(|_| model.dialog.is_none())?;
+    let target = model.target();
+    let here = Position {
+        place: &model.place,
+        target: target.as_ref(),
+    };
+    let line = Line::new(Role::Info, format!(" COACH {}  ", drill.clock(now))).then(hint(
+        drill,
         &model.world,
-        &model.place,
+        here,
         now,
     )?);
     let mut rows = wrapped(&[line], usize::from(page.body.width), canvas);
@@ -231,7 +234,7 @@ fn where_we_are(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
             let from_title = model
                 .screens
                 .get(*from)
-                .map_or("", |screen| screen.name().titles[0]);
+                .map_or("", |screen| screen.titles(&model.world)[0]);
             let order = model
                 .screens
                 .list(*from)
@@ -253,7 +256,7 @@ fn where_we_are(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
             let room = usize::from(area.width).saturating_sub(taken);
             let name = match &model.place {
                 Place::Ticket(..) => model.screens.answer.title(id),
-                Place::Record(..) | Place::Screen(_) => id.to_string(),
+                Place::Record(..) | Place::Screen(_) => model.world.name_of(id),
             };
             let name = cut(&name, room, Keep::End, canvas.charset());
             canvas.line(
@@ -278,7 +281,7 @@ fn where_we_are(model: &Model, canvas: &mut Canvas<'_>, area: Rect) {
                 };
                 Tab {
                     digit: name.id.0,
-                    titles: name.titles,
+                    titles: screen.titles(&model.world),
                     count,
                     role,
                     here,
@@ -365,8 +368,9 @@ fn notice(model: &Model, canvas: &mut Canvas<'_>, area: Rect, freshness: Freshne
         };
         let text = Line::new(notice.role, format!("{sign}{}", notice.text));
         let rows = wrapped(&[text], usize::from(area.width), canvas);
-        // A long notice also uses the row above.
-        let more = u16::from(rows.len() > 1 && area.y > 3);
+        // A long notice also uses up to three rows above.
+        let needed = u16::try_from(rows.len().saturating_sub(1)).unwrap_or(u16::MAX);
+        let more = needed.min(3).min(area.y.saturating_sub(3));
         let place = Rect {
             y: area.y.saturating_sub(more),
             height: area.height.saturating_add(more),
@@ -374,6 +378,18 @@ fn notice(model: &Model, canvas: &mut Canvas<'_>, area: Rect, freshness: Freshne
         };
         canvas.clear(place, Role::Normal);
         canvas.lines(place, &rows);
+        return;
+    }
+    if model.files_in_progress > 0 {
+        let text = " i Looking the payments up, and then writing the files.";
+        canvas.line(area, &Line::new(Role::Info, text));
+        return;
+    }
+    if let Some(look_up) = &model.world.look_up {
+        canvas.line(
+            area,
+            &Line::new(Role::Info, format!(" i {}", look_up.status())),
+        );
         return;
     }
     // A small window has no row for the banner, so show it here.

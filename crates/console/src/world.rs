@@ -18,7 +18,6 @@ use guard::server::ServerFacts;
 use monitor::alarm::{Assessment, Normals};
 use monitor::cause::Group;
 use monitor::snapshot::{Attention, Signal, Snapshot};
-use monitor::survey::{Split, Surveyed};
 use monitor::trend::History;
 use payments::evidence::Evidence;
 use payments::ids::{ApprovalId, RecordId};
@@ -29,12 +28,15 @@ use payments::time::{Instant, Now, Seconds};
 
 pub mod latest_poll;
 pub mod lesson;
+pub mod look_up;
 pub mod marks;
+pub mod open_payments;
 pub mod retry_requests;
 pub mod team;
 
 use latest_poll::{Freshness, LatestPoll};
 use lesson::Practice;
+use look_up::RunningLookUp;
 use marks::Marks;
 use retry_requests::RetryRequests;
 use team::Team;
@@ -110,6 +112,7 @@ pub struct World {
     pub retry_requests: RetryRequests,
     /// Look-ups that are not stored: kept for this session.
     pub session_evidence: BTreeMap<RecordId, Vec<Evidence>>,
+    pub look_up: Option<RunningLookUp>,
     /// Columns and rows of the terminal.
     pub size: (u16, u16),
 }
@@ -129,6 +132,7 @@ impl World {
             trouble: None,
             retry_requests: RetryRequests::default(),
             session_evidence: BTreeMap::new(),
+            look_up: None,
             size: (80, 24),
         }
     }
@@ -204,44 +208,10 @@ impl World {
             .unresolved(self.setup.context.policy.stuck_after)
     }
 
-    /// Returns what the provider last reported about a record, in the background or after a look-up
-    /// in this console.
-    pub fn surveyed(&self, record: &Record) -> Option<Surveyed> {
-        let background = self
-            .snapshot()
-            .and_then(|snapshot| snapshot.survey.as_ref()?.of(record).cloned());
-        let read = self
-            .records
-            .get(&record.id)
-            .filter(|facts| facts.detail.record.version == record.version);
-        let own = read.and_then(|facts| Surveyed::of(facts, &self.setup.context));
-        background
-            .into_iter()
-            .chain(own)
-            .max_by_key(|result| result.at)
-    }
-
-    /// Splits the waiting payments by what the provider says about them.
-    pub fn split(&self) -> Split {
-        let mut split = Split::default();
-        for record in self.waiting() {
-            split.add(record, self.surveyed(record).as_ref());
-        }
-        split
-    }
-
     /// Returns the plan of an approval request that is one step of several.
     pub fn group_of(&self, number: ApprovalId) -> Option<PlanId> {
         let requests = self.snapshot()?.approvals.value()?;
         monitor::approvals::group_of(requests.iter().find(|request| request.number == number)?)
-    }
-
-    /// The records that wait for one reason.
-    pub fn records_of(&self, why: &str) -> Vec<RecordId> {
-        self.causes()
-            .iter()
-            .find(|group| group.why == why)
-            .map_or_else(Vec::new, |group| group.records.clone())
     }
 
     /// Orders records for a look-up: the least recently looked up first, then the oldest.

@@ -21,7 +21,7 @@ use super::calibration::calibrate;
 use super::clock;
 
 mod attribution;
-mod from_saved;
+mod from_lists;
 mod open_charges;
 mod order_search;
 
@@ -33,6 +33,9 @@ pub enum Basis {
     /// For a change or an approval. Every charge is read now, and the absence of a charge is proven
     /// only by what this process has listed.
     Fresh,
+    /// Like `Fresh`, for the steps of a large plan. A paid charge may be read from a list of its
+    /// period, and the time of its payment's attempts is not listed again.
+    FreshInBulk,
 }
 
 /// A payment that is being looked up.
@@ -176,16 +179,16 @@ impl<'a> LookUp<'a> {
             let mut candidates = self.known.candidates(&self.inquiry(subject)).into_iter();
             candidates.any(|one| one.claim == Claim::Named && one.charge.class.moved_money())
         };
-        if self.state.is_busy() && has_charge() {
+        if (self.state.is_busy() || self.basis == Basis::FreshInBulk) && has_charge() {
             AttemptPeriod::Skip
         } else {
             AttemptPeriod::List
         }
     }
 
-    /// Finds each payment's own charges, in the saved evidence or at the provider.
+    /// Finds each payment's own charges, in lists that the group shares or one by one.
     async fn find<'q>(&mut self, subjects: Vec<Subject<'q>>) -> Vec<Found<'q>> {
-        let saved = Box::pin(self.answer_from_saved(&subjects)).await;
+        let saved = Box::pin(self.answer_from_lists(&subjects)).await;
         let (mut all, mut listing, mut skipping) = (Vec::new(), Vec::new(), Vec::new());
         for (position, (subject, saved)) in subjects.into_iter().zip(saved).enumerate() {
             let Some(evidence) = saved else {

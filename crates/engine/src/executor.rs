@@ -42,7 +42,7 @@ pub type Executed = (Outcome, Option<Evidence>);
 pub(crate) enum FinalCheck {
     /// The provider is asked once more. A refund or a late charge can arrive after the look-up that
     /// the change was armed with.
-    Separate,
+    Separate(Basis),
     /// The look-up that was stored for this batch a moment ago serves as the final check.
     StoredLookUp,
 }
@@ -53,10 +53,14 @@ impl Session {
     pub(crate) async fn execute(&self, changes: Vec<Armed>, check: FinalCheck) -> Vec<Executed> {
         let (to_check, mut to_send): (Vec<_>, Vec<_>) =
             changes.into_iter().enumerate().partition(|(_, armed)| {
-                check == FinalCheck::Separate && armed.change().claim().is_some()
+                check != FinalCheck::StoredLookUp && armed.change().claim().is_some()
             });
         let ids: Vec<RecordId> = to_check.iter().map(|(_, armed)| armed.id()).collect();
-        let responses = Box::pin(self.final_check(&ids)).await;
+        let basis = match check {
+            FinalCheck::Separate(basis) => basis,
+            FinalCheck::StoredLookUp => Basis::Fresh,
+        };
+        let responses = Box::pin(self.final_check(&ids, basis)).await;
         let mut results = Vec::new();
         let mut contradicted = Vec::new();
         for ((position, armed), response) in to_check.into_iter().zip(responses) {
@@ -80,7 +84,7 @@ impl Session {
     }
 
     /// Reads these records and looks them up, without storing the results.
-    async fn final_check(&self, ids: &[RecordId]) -> Vec<Result<Evidence, NotAsked>> {
+    async fn final_check(&self, ids: &[RecordId], basis: Basis) -> Vec<Result<Evidence, NotAsked>> {
         let mut records = match self.store.facts_of(ids).await {
             Ok(records) => records,
             Err(error) => return ids.iter().map(|_| Err(error.clone().into())).collect(),
@@ -90,7 +94,7 @@ impl Session {
             .flatten()
             .map(|facts| LookUpRequest::for_record(&self.store, facts, &self.context.operator))
             .collect();
-        let mut responses = look_up(&self.store, &self.providers, requests, Basis::Fresh)
+        let mut responses = look_up(&self.store, &self.providers, requests, basis)
             .await
             .into_iter();
         let response = |record: Option<RecordFacts>| {

@@ -8,6 +8,9 @@ mod applying;
 mod approving;
 mod canary;
 mod planning;
+mod watcher;
+
+use crate::ask_provider::Basis;
 
 pub use applying::{Applying, SMALL_PLAN, WAIT_AFTER_COMMAND};
 pub use approving::Approving;
@@ -15,3 +18,12 @@ pub use planning::Planning;
 
 /// The number of payments that are changed or approved together.
 pub const BATCH: usize = 100;
+
+/// Returns what the look-ups of a plan with this many steps may rest on when it is approved or run.
+fn fresh_basis(steps: usize) -> Basis {
+    if steps <= applying::SMALL_PLAN {
+        Basis::Fresh
+    } else {
+        Basis::FreshInBulk
+    }
+}

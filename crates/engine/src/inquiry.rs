@@ -245,6 +245,7 @@ fn query_for_payment(
         }),
         operator: operator.clone(),
         account: None,
+        has_paid_sibling: false,
     };
     Some((row.provider.clone(), query))
 }
@@ -274,6 +275,7 @@ fn query_for_report(
         window: line.at.map(|at| Window { from: at, to: at }),
         operator: operator.clone(),
         account: None,
+        has_paid_sibling: false,
     };
     Some((Some(ProviderName::new(id.scope.as_str())), query))
 }

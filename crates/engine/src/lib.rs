@@ -24,6 +24,7 @@ pub mod refunds;
 pub mod rehearse;
 pub mod report;
 pub mod responses;
+mod screen_details;
 pub mod session;
 pub mod sources;
 pub mod survey;

@@ -8,10 +8,11 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use tokio::sync::watch;
 
 use super::live::FeedWatcher;
+use super::screen_details::DetailsFeed;
 use super::sources::Sources;
 use super::survey::SurveyFeed;
 use crate::account::Account;
-use monitor::snapshot::Snapshot;
+use monitor::snapshot::{ScreenDetails, Snapshot};
 use monitor::store_error::StoreError;
 use monitor::survey::Survey;
 use payments::live::UnfinishedWindow;
@@ -57,14 +58,17 @@ type PollResult = Result<Snapshot, StoreError>;
 pub(crate) struct Watcher {
     live: FeedWatcher,
     survey: Option<watch::Receiver<Arc<Survey>>>,
+    details: Option<watch::Receiver<Arc<ScreenDetails>>>,
 }
 
 impl Watcher {
     pub async fn changed(&mut self) {
         let survey = async { self.survey.as_mut()?.changed().await.ok() };
+        let details = async { self.details.as_mut()?.changed().await.ok() };
         tokio::select! {
-        () = self.live.changed() => {}
-        Some(()) = survey => {}
+            () = self.live.changed() => {}
+            Some(()) = survey => {}
+            Some(()) = details => {}
         }
     }
 }
@@ -74,6 +78,7 @@ pub struct Observer {
     store: Arc<PgStore>,
     sources: Sources,
     survey: Option<SurveyFeed>,
+    details: Option<DetailsFeed>,
     progress: Mutex<Option<(Stage, PollResult)>>,
 }
 
@@ -83,6 +88,7 @@ impl Observer {
             store,
             sources,
             survey: None,
+            details: None,
             progress: Mutex::default(),
         }
     }
@@ -90,6 +96,13 @@ impl Observer {
     /// Creates an observer that reads only the database.
     pub fn without_sources(store: Arc<PgStore>) -> Self {
         Self::new(store, Sources::default())
+    }
+
+    /// Adds the names of orders and the abandoned payments to the snapshots of a console.
+    #[must_use]
+    pub fn with_screen_details(mut self) -> Self {
+        self.details = Some(DetailsFeed::start(Arc::clone(&self.store)));
+        self
     }
 
     /// Adds background look-ups of the open payments to the snapshots of a console.
@@ -109,6 +122,7 @@ impl Observer {
         Watcher {
             live: self.sources.live.watcher(),
             survey: self.survey.as_ref().map(SurveyFeed::watcher),
+            details: self.details.as_ref().map(DetailsFeed::watcher),
         }
     }
 
@@ -124,6 +138,9 @@ impl Observer {
                 let mut snapshot = self.store.poll().await?;
                 self.sources
                     .add_to(&mut snapshot, UnfinishedWindow::HoldsSoFar);
+                if let Some(details) = &self.details {
+                    details.add_to(&mut snapshot);
+                }
                 if let Some(survey) = &self.survey {
                     survey.add_to(&mut snapshot);
                 }

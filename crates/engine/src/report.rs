@@ -28,6 +28,9 @@ const AT_ONCE: usize = 500;
 /// A change is listed if it was made at most this long before the incident.
 const CHANGES_BEFORE: Seconds = Seconds(3_600);
 
+/// The start of the remark that the report could not read the deploys.
+pub const CHANGES_NOT_LISTED: &str = "Deploys and other changes are not listed";
+
 /// The time that a report covers unless another is given.
 pub const DEFAULT_PERIOD: Seconds = Seconds(86_400);
 
@@ -199,13 +202,17 @@ async fn add_set_aside(
     Ok(())
 }
 
-/// Adds the findings of live reconciliation in the report's time, and returns their records. Those
-/// before `start` are only listed.
+/// Adds the findings of live reconciliation in the report's time, and returns their records. With a
+/// `start`, all earlier ones are only listed, however old they are.
 fn findings(
     snapshot: &Snapshot,
     start: Option<Instant>,
     report: &mut Report,
 ) -> BTreeSet<RecordId> {
+    let listed = Window {
+        from: start.map_or(report.range.from, |_| Instant::UNIX_EPOCH),
+        to: report.range.to,
+    };
     let start = start.map_or(report.range.from, |start| start.max(report.range.from));
     let mut ids = BTreeSet::new();
     for summary in &snapshot.live {
@@ -231,7 +238,7 @@ fn findings(
         for finding in summary
             .findings
             .iter()
-            .filter(|finding| covers(report.range, finding.at))
+            .filter(|finding| covers(listed, finding.at))
         {
             let sentence = format!(
                 "Charge {} at {}: {}.",
@@ -356,9 +363,7 @@ async fn add_refunds(
 /// Adds the deploys and other changes, of the database and of `[changes]`, from an hour before the incident.
 async fn add_changes(session: &Session, snapshot: &Snapshot, report: &mut Report) {
     if let Some(why) = snapshot.changes.why_not() {
-        report
-            .limits
-            .push(format!("Deploys and other changes are not listed: {why}"));
+        report.limits.push(format!("{CHANGES_NOT_LISTED}: {why}"));
     }
     let failures = snapshot.remarks.iter();
     let failures = failures.filter(|remark| remark.starts_with(CHANGES_FAILED));

@@ -3,6 +3,7 @@
 use std::sync::Arc;
 
 use crate::account::Account;
+use crate::ask_provider::Basis;
 use crate::clock;
 use crate::executor::{EvidenceStorage, stored_copy};
 use crate::look_up::{LookedUp, look_up_records};
@@ -165,6 +166,7 @@ impl Session {
         &self,
         records: Vec<RecordFacts>,
         storage: EvidenceStorage,
+        basis: Basis,
     ) -> Vec<Answered> {
         if let [only] = records.as_slice() {
             return vec![Box::pin(self.look_up_with_intent(only, storage)).await];
@@ -174,7 +176,7 @@ impl Session {
             &self.providers,
             &self.context.operator,
             records,
-            storage.basis(),
+            basis,
         )
         .await;
         let answered = |LookedUp { facts, evidence }| {

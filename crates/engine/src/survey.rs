@@ -3,7 +3,7 @@
 
 use crate::ask_provider::Basis;
 use std::collections::{BTreeMap, HashSet};
-use std::sync::Arc;
+use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
 use tokio::sync::watch;
@@ -11,17 +11,20 @@ use tokio::sync::watch;
 use crate::account::Account;
 use crate::clock;
 use crate::look_up::look_up_records;
+use guard::payment_state::PaymentState;
 use monitor::cause::{records_at, unresolved_positions};
 use monitor::snapshot::{Attention, Snapshot};
-use monitor::survey::{Standing, Survey, Surveyed};
+use monitor::survey::{Survey, Surveyed};
 use payments::ids::{RecordId, Target};
 use payments::live::Status;
 use payments::policy::Context;
+use payments::query::Window;
+use payments::record::Record;
 use payments::time::{Instant, Seconds, age};
 use store::postgres::PgStore;
 
 /// The size of the first batch, which is small so that its result comes soon, and of the largest.
-const FIRST_BATCH: usize = 25;
+const FIRST_BATCH: usize = 50;
 const LARGEST_BATCH: usize = 400;
 
 /// The shortest time until a payment is looked up again, with and without a final answer. It grows
@@ -33,6 +36,10 @@ const LONGEST_WAIT: Seconds = Seconds(6 * 3_600);
 /// After a batch of repeated look-ups, the next one waits this many times as long as it took.
 const REST_AFTER_REPEATS: u32 = 10;
 
+/// An incident is at most this old, and may have begun this long before its oldest stuck payment.
+const LONGEST_INCIDENT: Seconds = Seconds(86_400);
+const INCIDENT_LEAD: Seconds = Seconds(900);
+
 /// The pause when nothing is due, or after the database has failed.
 const IDLE: Duration = Duration::from_secs(5);
 
@@ -41,6 +48,8 @@ pub struct SurveyFeed {
     wanted: watch::Sender<Vec<Target>>,
     results: watch::Receiver<Arc<Survey>>,
     store: Arc<PgStore>,
+    /// The creation times of the oldest and the newest payment that was seen stuck.
+    incident: Mutex<Option<Window>>,
 }
 
 impl SurveyFeed {
@@ -60,6 +69,7 @@ impl SurveyFeed {
             wanted,
             results,
             store,
+            incident: Mutex::default(),
         }
     }
 
@@ -75,12 +85,38 @@ impl SurveyFeed {
             .all(|one| one.status != Status::NotStarted);
         if is_ready && self.store.attention() != Attention::Distant {
             let positions = unresolved_positions(snapshot, self.store.policy().stuck_after);
-            let open = records_at(snapshot, &positions).into_iter();
-            let open: Vec<Target> = open.map(payments::record::Record::target).collect();
+            let mut open = records_at(snapshot, &positions);
+            let incident = self.incident(&open, snapshot.db_now);
+            // A shop always has abandoned checkouts, so only those of the incident are looked up.
+            open.extend(snapshot.details.set_aside.iter().filter(|record| {
+                incident.is_some_and(|Window { from, to }| {
+                    (INCIDENT_LEAD.before(from)..=INCIDENT_LEAD.after(to))
+                        .contains(&record.created_at)
+                })
+            }));
+            // A payment with a finding already has a state, so it comes last.
+            let findings = snapshot.live.iter().flat_map(|one| &one.findings);
+            let found: HashSet<&RecordId> =
+                findings.filter_map(|one| one.record.as_ref()).collect();
+            open.sort_by_key(|record| found.contains(&record.id));
+            let open: Vec<Target> = open.into_iter().map(Record::target).collect();
             self.wanted
                 .send_if_modified(|wanted| std::mem::replace(wanted, open) != *wanted);
         }
         snapshot.survey = Some(Arc::clone(&self.results.borrow()));
+    }
+
+    /// Widens the time of the incident by these stuck payments, and returns it.
+    fn incident(&self, stuck: &[&Record], now: Instant) -> Option<Window> {
+        let mut incident = self.incident.lock().unwrap_or_else(PoisonError::into_inner);
+        let known = incident.iter().flat_map(|known| [known.from, known.to]);
+        let times = stuck.iter().map(|record| record.created_at).chain(known);
+        let recent: Vec<Instant> = times
+            .filter(|at| LONGEST_INCIDENT.after(*at) > now)
+            .collect();
+        let ends = recent.iter().min().zip(recent.iter().max());
+        *incident = ends.map(|(&from, &to)| Window { from, to });
+        *incident
     }
 }
 
@@ -185,7 +221,7 @@ fn not_known(target: &Target, at: Instant) -> Surveyed {
         id: target.id.clone(),
         version: target.version.clone(),
         at,
-        standing: Standing::NotKnown,
+        state: PaymentState::NotKnown,
         next: "lookup".to_owned(),
         is_finishable: false,
     }

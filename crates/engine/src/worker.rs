@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use tokio::sync::Mutex;
 
+use super::ask_provider::Basis;
 use super::executor::{EvidenceStorage, Executed, FinalCheck, not_sent, stored_copy};
 use super::find_charge::find_for_ticket;
 use super::inquiry::{self, Inquiry};
@@ -246,7 +247,9 @@ impl Worker {
         if armed.change() == &Change::LookUp {
             return session.execute_look_up(armed, storage).await;
         }
-        let mut results = session.execute(vec![armed], FinalCheck::Separate).await;
+        let mut results = session
+            .execute(vec![armed], FinalCheck::Separate(Basis::Fresh))
+            .await;
         results.pop().unwrap_or_else(|| {
             let why = "the action returned no result".to_owned();
             (Outcome::Unknown { why, intent: None }, None)

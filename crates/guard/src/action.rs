@@ -393,7 +393,7 @@ pub enum ConfirmLevel {
 /// Returns the title of a step for menus, and its short name.
 fn names(step: &Step) -> (&'static str, &'static str) {
     match step {
-        Step::Adopt { .. } => ("mark as paid (adopt), no new charge", "adopt"),
+        Step::Adopt { .. } => ("mark as paid, no new charge", "adopt"),
         Step::FinishAsFailed { .. } => ("mark as failed", "fail"),
         Step::FinishAsReversed { .. } => ("mark as reversed", "reversed"),
         Step::FinishAsNotCharged => ("mark as not charged", "not charged"),
@@ -410,7 +410,22 @@ pub fn resume_title(step: &Step) -> &'static str {
     names(step).0
 }
 
-/// The short word for the NEXT column.
+/// Returns the short name of a step in JSON and in exported files.
 pub fn next_step_label(step: &Step) -> &'static str {
     names(step).1
+}
+
+/// Returns the words for a step that a plan, the audit log or [`next_step_label`] names.
+pub fn step_label(name: &str) -> &str {
+    match name {
+        "adopt" => "mark as paid",
+        "fail" => "mark as failed",
+        "reverse" | "reversed" => "mark as reversed",
+        "not_charged" | "not charged" => "mark as not charged",
+        "hand_back" | "retry" => "let the service retry",
+        "lookup" => "look up",
+        "hand_over" => "escalate",
+        "nothing" => "nothing to do",
+        other => other,
+    }
 }

@@ -9,6 +9,7 @@ mod application;
 pub mod approval;
 pub mod chain;
 pub mod log;
+pub mod payment_state;
 pub mod plan;
 pub mod plan_line;
 pub mod record_facts;

@@ -18,6 +18,8 @@ pub enum NamedQuery {
     Stuck,
     /// The oldest unresolved payments.
     Unknown,
+    /// The newest open payments that put no money at risk.
+    SetAside,
     /// Requests per minute since a watermark.
     Rates,
     RatesStart,

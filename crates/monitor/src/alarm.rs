@@ -20,6 +20,7 @@ mod settlement;
 mod unresolved;
 mod violations;
 
+pub use unresolved::{MAY_BE_CHARGED, UNKNOWN_OUTCOME};
 pub use violations::describe_violations;
 
 /// The severity of an alarm, ordered from the least to the most severe.

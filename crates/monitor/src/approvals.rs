@@ -4,8 +4,9 @@
 use std::collections::BTreeSet;
 
 use crate::snapshot::Snapshot;
+use guard::action::step_label;
 use guard::approval::{ApprovalRequest, ApprovalState, ResumeRequest};
-use guard::saved_plan::PlanId;
+use guard::saved_plan::{PlanId, Summary};
 use payments::policy::Context;
 use payments::time::{Instant, age, format_duration};
 
@@ -22,7 +23,7 @@ pub fn waiting(snapshot: &Snapshot) -> Option<Vec<&ApprovalRequest>> {
 
 /// Returns the id of the group plan that a request belongs to, if any.
 pub fn group_of(request: &ApprovalRequest) -> Option<PlanId> {
-    request.plan.as_ref()?.group.as_ref()?;
+    whole_plan(request)?;
     PlanId::in_reason(&request.reason)
 }
 
@@ -69,7 +70,7 @@ pub fn news(before: &Snapshot, after: &Snapshot, context: &Context) -> Option<St
         && let Some(plan) = group_of(request)
     {
         let next = if request.state == ApprovalState::Approved {
-            "Press F on tab 1 to carry it out."
+            "Press F on tab 1 to run it."
         } else {
             "Talk to the approver, or make a new plan."
         };
@@ -89,16 +90,24 @@ pub fn news(before: &Snapshot, after: &Snapshot, context: &Context) -> Option<St
             && known(request).is_none()
             && !request.is_of(context)
     })?;
-    if let Some(plan) = group_of(asked) {
-        return Some(format!(
-            "{} asks for approval of plan {plan}, for many payments. See tab 8.",
-            asked.operator
-        ));
-    }
     Some(format!(
-        "{} asks for approval: {} of {} ({}). See tab 8.",
-        asked.operator, asked.action, asked.id, asked.number
+        "{} asks for approval to {}.",
+        asked.operator,
+        describe(asked)
     ))
+}
+
+/// Returns the totals of the whole plan, if a request is one step of several.
+pub fn whole_plan(request: &ApprovalRequest) -> Option<&Summary> {
+    request.plan.as_ref()?.group.as_ref()
+}
+
+/// Says what a request, or the plan that it belongs to, would do, such as `resume 362 payments`.
+pub fn describe(request: &ApprovalRequest) -> String {
+    match whole_plan(request) {
+        Some(summary) => format!("resume {} payments", summary.total().0),
+        None => format!("{} ({})", step_label(&request.action), request.id),
+    }
 }
 
 /// Returns the operators' decisions that the payment service has yet to carry out, or `None` if the

@@ -19,7 +19,8 @@ use payments::recovery::Step;
 use payments::time::Instant;
 
 use crate::snapshot::ChangeEvent;
-use crate::survey::{Share, Standing};
+use crate::survey::Share;
+use guard::payment_state::PaymentState;
 
 pub use incident::widened;
 
@@ -31,7 +32,7 @@ pub enum Outcome {
     /// It is finished without payment, and the provider holds no money for it.
     NotPaid,
     /// It is not finished in our database.
-    Open(Standing),
+    Open(PaymentState),
     /// It is finished, and the provider says otherwise.
     Disagrees,
     /// It is finished, and the provider's response neither confirms nor contradicts that.
@@ -43,13 +44,14 @@ impl Outcome {
         match self {
             Self::Paid => "paid",
             Self::NotPaid => "not_paid",
-            Self::Open(Standing::Charged) => "open_charged",
-            Self::Open(Standing::ChargedAgain) => "open_charged_again",
-            Self::Open(Standing::Refunded) => "open_refunded",
-            Self::Open(Standing::Declined) => "open_declined",
-            Self::Open(Standing::Abandoned) => "open_abandoned",
-            Self::Open(Standing::NoCharge) => "open_no_charge",
-            Self::Open(Standing::NotKnown) => "open_not_known",
+            Self::Open(PaymentState::Charged) => "open_charged",
+            Self::Open(PaymentState::ChargedTwice) => "open_charged_again",
+            Self::Open(PaymentState::Refunded) => "open_refunded",
+            Self::Open(PaymentState::Declined) => "open_declined",
+            Self::Open(PaymentState::Abandoned) => "open_abandoned",
+            Self::Open(PaymentState::NoCharge) => "open_no_charge",
+            Self::Open(PaymentState::Held) => "open_held",
+            Self::Open(PaymentState::NotKnown) => "open_not_known",
             Self::Disagrees => "disagrees",
             Self::Unconfirmed => "unconfirmed",
         }
@@ -59,7 +61,7 @@ impl Outcome {
         match self {
             Self::Paid => "paid, confirmed by the provider".to_owned(),
             Self::NotPaid => "not paid, confirmed by the provider".to_owned(),
-            Self::Open(standing) => format!("still open: {}", standing.label()),
+            Self::Open(state) => format!("still open: {}", state.label()),
             Self::Disagrees => "finished, but the provider disagrees".to_owned(),
             Self::Unconfirmed => "finished, but not confirmed by the provider".to_owned(),
         }
@@ -73,7 +75,7 @@ impl Outcome {
     pub fn is_without_money(self) -> bool {
         matches!(
             self,
-            Self::Open(Standing::Declined | Standing::Abandoned | Standing::NoCharge)
+            Self::Open(PaymentState::Declined | PaymentState::Abandoned | PaymentState::NoCharge)
         )
     }
 
@@ -81,7 +83,7 @@ impl Outcome {
     pub fn of(facts: &RecordFacts, context: &Context) -> Self {
         let detail = &facts.detail;
         if detail.record.status != RecordStatus::Done {
-            return Self::Open(Standing::of(facts).unwrap_or(Standing::NotKnown));
+            return Self::Open(PaymentState::of(facts).unwrap_or(PaymentState::NotKnown));
         }
         let Some(evidence) = facts.newest_evidence() else {
             return Self::Unconfirmed;

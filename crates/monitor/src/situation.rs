@@ -7,6 +7,7 @@ use crate::alarm::{self, Assessment, Normals};
 use crate::cause::{self, Group};
 use crate::snapshot::Snapshot;
 use payments::ids::RecordId;
+use payments::live::Finding;
 use payments::record::Record;
 use payments::time::Seconds;
 
@@ -22,6 +23,8 @@ pub struct Situation {
     causes: OnceLock<Arc<[Group]>>,
     /// The index of each record in the stuck list followed by the unknown list.
     positions: OnceLock<Arc<HashMap<RecordId, usize>>>,
+    /// The findings of live reconciliation about each record.
+    findings: OnceLock<HashMap<RecordId, Vec<Finding>>>,
 }
 
 impl Situation {
@@ -32,6 +35,7 @@ impl Situation {
             unresolved: OnceLock::new(),
             causes: OnceLock::new(),
             positions: OnceLock::new(),
+            findings: OnceLock::new(),
         }
     }
 
@@ -51,8 +55,38 @@ impl Situation {
         &self.snapshot
     }
 
-    /// Returns a record of the stuck or the unknown list.
+    /// Returns a record of any list.
     pub fn record(&self, id: &RecordId) -> Option<&Record> {
+        let set_aside = &self.snapshot.details.set_aside;
+        self.polled_record(id)
+            .or_else(|| set_aside.iter().find(|record| record.id == *id))
+    }
+
+    /// Returns the listed open payments that put no money at risk.
+    pub fn set_aside(&self) -> Vec<&Record> {
+        let listed = self.snapshot.details.set_aside.iter();
+        listed
+            .filter(|record| self.polled_record(&record.id).is_none())
+            .collect()
+    }
+
+    /// Returns the finding of live reconciliation about a record, unless it has several.
+    pub fn only_finding(&self, id: &RecordId) -> Option<&Finding> {
+        let findings = self.findings.get_or_init(|| {
+            let mut by_record: HashMap<RecordId, Vec<Finding>> = HashMap::new();
+            for finding in self.snapshot.live.iter().flat_map(|one| &one.findings) {
+                let of_record = by_record.entry(finding.record_id()).or_default();
+                of_record.push(finding.clone());
+            }
+            by_record
+        });
+        match findings.get(id)?.as_slice() {
+            [only] => Some(only),
+            _ => None,
+        }
+    }
+
+    fn polled_record(&self, id: &RecordId) -> Option<&Record> {
         let [stuck, unknown] = [&self.snapshot.stuck, &self.snapshot.unknown]
             .map(|list| list.value().map_or(&[][..], Vec::as_slice));
         let positions = self.positions.get_or_init(|| {

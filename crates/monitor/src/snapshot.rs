@@ -10,9 +10,10 @@ use crate::store_error::StoreError;
 use guard::approval::request::{ApprovalRequest, ResumeRequest};
 use guard::log::LogEntry;
 use payments::answer::Answer;
-use payments::ids::{Key, Operator, ProviderName, RecordId, Scope};
+use payments::ids::{Key, Operator, OrderId, ProviderName, RecordId, Scope};
 use payments::live::{SetAside, Summary};
 use payments::money::{AtRisk, Count, Totals};
+use payments::names::PaymentNames;
 use payments::rates::Rates;
 use payments::record::Record;
 use payments::rule::RuleReport;
@@ -193,6 +194,15 @@ impl Attention {
     }
 }
 
+/// The data that only a console needs. It is read in the background, so it can lag behind the poll.
+#[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct ScreenDetails {
+    /// The newest of the payments that [`Snapshot::set_aside`] counts.
+    pub set_aside: Vec<Record>,
+    /// The names of the orders that the snapshot mentions.
+    pub orders: BTreeMap<OrderId, PaymentNames>,
+}
+
 /// Everything that one poll has read from a database.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Snapshot {
@@ -230,6 +240,8 @@ pub struct Snapshot {
     /// The results of the console's background look-ups, or `None` if it makes none.
     #[serde(default)]
     pub survey: Option<Arc<crate::survey::Survey>>,
+    #[serde(default)]
+    pub details: Arc<ScreenDetails>,
     pub stuck: Arc<Answer<Vec<Record>>>,
     /// The oldest unresolved payments.
     pub unknown: Arc<Answer<Vec<Record>>>,

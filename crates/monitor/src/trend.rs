@@ -33,6 +33,13 @@ impl History {
         }
     }
 
+    /// Takes payments out of all samples, because they turned out never to have been at risk.
+    pub fn discount(&mut self, count: u64) {
+        for (_, value) in &mut self.samples {
+            *value = value.saturating_sub(count);
+        }
+    }
+
     /// Returns the time and the value of the peak of the last ten minutes, if the current value is
     /// lower.
     pub fn fell_from(&self) -> Option<(Instant, u64)> {
@@ -48,6 +55,16 @@ impl History {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn payments_that_were_never_at_risk_are_no_fall() {
+        let at = |second| chrono::DateTime::from_timestamp(second, 0).unwrap();
+        let mut history = History::default();
+        history.push(at(0), 400);
+        history.discount(35);
+        history.push(at(10), 365);
+        assert_eq!(history.fell_from(), None);
+    }
 
     #[test]
     fn a_fall_is_reported_from_its_peak() {

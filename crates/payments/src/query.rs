@@ -6,6 +6,7 @@ use super::ids::{
     Operator, OrderId, PaymentId, ProviderAccount, ProviderKey, ProviderRef, RecordId,
 };
 use super::money::Money;
+use super::payment::PaymentStatus;
 use super::policy::Policy;
 use super::record::RecordDetail;
 use super::time::{Instant, Seconds};
@@ -27,6 +28,9 @@ pub struct Query {
     /// The account to ask, where it differs between payments.
     #[serde(default)]
     pub account: Option<ProviderAccount>,
+    /// Whether another payment of the order is paid, so that its charge has to be read too.
+    #[serde(default)]
+    pub has_paid_sibling: bool,
     pub operator: Operator,
 }
 
@@ -37,6 +41,7 @@ pub const DEFAULT_SEND_WINDOW: Seconds = Seconds(3_600);
 impl Query {
     pub fn about(detail: &RecordDetail, operator: Operator) -> Self {
         let record = &detail.record;
+        let mut siblings = detail.siblings.iter();
         let reported = detail.last_attempt_at.max(record.lease.until);
         let last = reported.unwrap_or_else(|| DEFAULT_SEND_WINDOW.after(record.changed_at));
         Self {
@@ -51,6 +56,7 @@ impl Query {
                 to: last,
             }),
             account: None,
+            has_paid_sibling: siblings.any(|one| one.status == PaymentStatus::Succeeded),
             operator,
         }
     }

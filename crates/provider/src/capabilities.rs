@@ -37,6 +37,12 @@ impl HttpProvider {
         }
     }
 
+    /// Whether a look-up adds a warning to a paid charge, which a listed charge would lack.
+    pub fn has_caveats_on_paid_charges(&self) -> bool {
+        let caveats = &self.declared.caveats;
+        caveats.paid.is_some() || !caveats.refunds.is_shown()
+    }
+
     /// Whether a charge can be read by the provider's own id.
     pub fn reads_by_id(&self) -> bool {
         self.declared.asks_by_id()

@@ -343,6 +343,7 @@ mod tests {
             window: None,
             operator: Operator::new("ada"),
             account: None,
+            has_paid_sibling: false,
         }
     }
 

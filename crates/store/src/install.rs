@@ -188,6 +188,15 @@ pub async fn stored_environment(options: &StoreOptions) -> Option<Environment> {
     })
 }
 
+/// Whether an upgrade has kept the two minutes for which approvals lasted in earlier versions, and the
+/// owner has never chosen that limit.
+pub async fn keeps_old_approval_limit(options: &StoreOptions) -> bool {
+    const KEPT: &str = "SELECT l.act_window_s = 120 AND NOT EXISTS (
+        SELECT 1 FROM unstuck.action_log a WHERE a.action = 'set limit' AND pg_catalog.starts_with(a.detail, 'act_window_s'))
+      FROM unstuck.limits l";
+    ask(options, KEPT).await.unwrap_or(false)
+}
+
 async fn ask<T>(options: &StoreOptions, query: &'static str) -> Result<T, StoreError>
 where
     T: for<'r> Decode<'r, Postgres> + Type<Postgres> + Send + Unpin,

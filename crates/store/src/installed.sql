@@ -89,6 +89,8 @@ found AS (
   SELECT 'rule ' || r.rulename || ' on ' || t.relname, pg_get_ruledef(r.oid) FROM pg_rewrite r JOIN things t ON t.oid = r.ev_class WHERE r.rulename <> '_RETURN'
   UNION ALL
   SELECT 'limit ' || n.name || ' is ' || coalesce(n.value, 'not set') || ', but the audit log has no entry that set this value', coalesce(n.value, '') FROM numbers n WHERE n.value IS DISTINCT FROM n.expected
+    -- The default of earlier versions, which an upgrade keeps.
+    AND (n.name = 'act_window_s' AND n.value = '120' AND NOT EXISTS (SELECT 1 FROM set_last s WHERE s.name = n.name)) IS NOT TRUE
 )
 SELECT f.what, left(encode(sha256(convert_to(CASE roles.suffix WHEN '' THEN f.how
     ELSE regexp_replace(f.how, '(unstuck_(definer|books|reader|operator|approver|recoverer))' || roles.suffix, '\1', 'g') END, 'UTF8')), 'hex'), 16) AS hash

@@ -41,6 +41,7 @@ mod rewinding;
 pub mod rows;
 mod search;
 mod service_history;
+mod set_aside;
 pub mod settlement;
 pub mod version;
 

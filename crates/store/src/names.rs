@@ -26,7 +26,8 @@ impl PgStore {
         self.names(&ids).await
     }
 
-    pub(crate) async fn names(
+    /// Returns the names for each pair of a payment and an order, in the same order.
+    pub async fn names(
         &self,
         ids: &[(Option<&PaymentId>, Option<&OrderId>)],
     ) -> Result<Vec<PaymentNames>, StoreError> {

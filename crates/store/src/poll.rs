@@ -88,7 +88,7 @@ pub(super) struct SharedState {
 }
 
 impl SharedState {
-    fn open_payments(&self) -> Option<OpenPayments> {
+    pub(super) fn open_payments(&self) -> Option<OpenPayments> {
         self.compared.values().cloned().reduce(|mut all, one| {
             all.merge(one);
             all
@@ -275,7 +275,7 @@ struct SlowQueries {
     offenders: [Given; 2],
     changes: [Given; 2],
     log: [Given; 1],
-    approvals: [Given; 1],
+    approvals: [Given; 5],
     decisions: [Given; 1],
 }
 
@@ -292,7 +292,13 @@ impl SlowQueries {
             offenders: back(OFFENDERS_BACK),
             changes: back(CHANGES_BACK),
             log: [Given::Int(log_rows)],
-            approvals: [Given::Int(SHORT)],
+            approvals: [
+                Given::Int(SHORT),
+                Given::Null,
+                Given::Null,
+                Given::Null,
+                Given::Text("one for each plan".to_owned()),
+            ],
             decisions: [Given::int(MOST_DECISIONS)],
         }
     }

@@ -21,6 +21,7 @@ fn feature_of_query(query: &str) -> Option<&'static str> {
         "get_pulse" | "get_checksum" => "signal counts",
         "get_stuck" => "the list of stuck records",
         "get_unknown" => "the list of payments with unknown outcome",
+        "get_set_aside" => "the list of abandoned and declined payments",
         "get_rates" | "get_rates_start" => "the rates of HTTP 409 and 422",
         "get_offenders" => "the list of clients that get HTTP 409 or 422",
         "get_later_statuses" => "the check of order statuses",

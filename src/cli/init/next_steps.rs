@@ -53,7 +53,7 @@ pub async fn print(settings: &Settings, history: Option<&History>, out: &mut Out
     }
     let Some(limit) = history.and_then(approval_limit) else {
         return out.line(
-            "Every resume needs approval until you set a limit, as docs/acting.md describes.",
+            "Every resume needs approval until you set a limit, as docs/guard.md describes.",
         );
     };
     let currency = limit.currency.code();

@@ -77,7 +77,7 @@ pub fn plan_json(proposals: &[Proposal], saved: &Saved, watched: &Watched) -> Va
         "expires_at": expires_at,
         "why_no_plan": why_no_plan,
         "totals": totals_json(&summary.planned),
-    "exceptions": totals_json(&summary.exceptions),
+    "exceptions": totals_json(&summary.exceptions_by_step()),
     "steps": proposals.iter().map(step).collect::<Vec<_>>(),
     })
 }
@@ -239,9 +239,11 @@ pub fn print_review(review: &Review, out: &mut Out<'_>) {
 
 fn exit_code(status: Status) -> ExitCode {
     match status {
-        Status::Done | Status::WaitingForService | Status::Approved | Status::Refused => {
-            ExitCode::Ok
-        }
+        Status::Done
+        | Status::WaitingForService
+        | Status::Approved
+        | Status::Refused
+        | Status::Withdrawn => ExitCode::Ok,
         Status::AwaitingApproval
         | Status::Skipped
         | Status::CommandFailed

@@ -1,32 +1,22 @@
-//! The lesson of each incident: the screen that shows it, the task, and the rules that detect the
+//! The lesson of each incident: the task, and the rules that detect the
 //! mistake.
 
-use console::place::ScreenId;
 use console::world::lesson::{Caught, Job};
 
 /// The parts that a lesson adds to its incident.
 pub struct Plan {
-    /// The screen that shows the incident.
-    pub shown_on: ScreenId,
     /// The user's task.
     pub job: Job,
     /// The rules that detect the incident, or the most common mistake in handling it.
     pub caught_by: Vec<Caught>,
 }
 
-type Row = (
-    &'static str,
-    ScreenId,
-    Job,
-    &'static [(&'static str, &'static str)],
-);
+type Row = (&'static str, Job, &'static [(&'static str, &'static str)]);
 
-/// One row per incident. An incident without a row is shown on the Overview, and the task is to
-/// understand it.
+/// One row per incident. For an incident without a row, the task is to understand it.
 const PLANS: &[Row] = &[
     (
         "oom-kill",
-        ScreenId::STUCK,
         Job::Finish,
         &[
             (
@@ -41,7 +31,6 @@ const PLANS: &[Row] = &[
     ),
     (
         "slow-provider",
-        ScreenId::UNKNOWN,
         Job::Finish,
         &[(
             "I12",
@@ -51,7 +40,6 @@ const PLANS: &[Row] = &[
     ),
     (
         "cron-deletes-keys",
-        ScreenId::RULES,
         Job::Understand,
         &[
             (
@@ -66,7 +54,6 @@ const PLANS: &[Row] = &[
     ),
     (
         "key-per-attempt",
-        ScreenId::RULES,
         Job::Understand,
         &[(
             "I9",
@@ -74,10 +61,9 @@ const PLANS: &[Row] = &[
              payments have succeeded.",
         )],
     ),
-    ("payload-reuse", ScreenId::CONFLICTS, Job::Understand, &[]),
+    ("payload-reuse", Job::Understand, &[]),
     (
         "timeout-as-failed",
-        ScreenId::RULES,
         Job::Understand,
         &[
             (
@@ -90,7 +76,6 @@ const PLANS: &[Row] = &[
     ),
     (
         "lost-webhook",
-        ScreenId::STUCK,
         Job::Finish,
         &[(
             "I12",
@@ -100,7 +85,6 @@ const PLANS: &[Row] = &[
     ),
     (
         "short-lease",
-        ScreenId::RULES,
         Job::Finish,
         &[(
             "I7",
@@ -110,7 +94,6 @@ const PLANS: &[Row] = &[
     ),
     (
         "orphan-charges",
-        ScreenId::RULES,
         Job::Understand,
         &[(
             "I12",
@@ -120,7 +103,6 @@ const PLANS: &[Row] = &[
     ),
     (
         "key-expired",
-        ScreenId::RULES,
         Job::Understand,
         &[
             (
@@ -137,7 +119,6 @@ const PLANS: &[Row] = &[
     ),
     (
         "global-key",
-        ScreenId::RULES,
         Job::Understand,
         &[(
             "I8",
@@ -147,7 +128,6 @@ const PLANS: &[Row] = &[
     ),
     (
         "tight-fingerprint",
-        ScreenId::RULES,
         Job::Understand,
         &[
             (
@@ -162,7 +142,6 @@ const PLANS: &[Row] = &[
     ),
     (
         "shipment-down",
-        ScreenId::RULES,
         Job::Understand,
         &[(
             "I13",
@@ -172,32 +151,29 @@ const PLANS: &[Row] = &[
     ),
     (
         "flash-sale",
-        ScreenId::OVERVIEW,
         Job::Finish,
         &[(
             "I5",
             "This rule is violated when somebody deletes the stuck records to unblock them.",
         )],
     ),
-    ("calm", ScreenId::OVERVIEW, Job::Understand, &[]),
+    ("calm", Job::Understand, &[]),
 ];
 
 /// Returns the lesson plan for an incident.
 pub fn find(name: &str) -> Plan {
     match PLANS.iter().find(|(known, ..)| *known == name) {
-        Some((_, shown_on, job, rules)) => {
+        Some((_, job, rules)) => {
             let caught = |(rule, when): &(&str, &str)| Caught {
                 rule: (*rule).to_owned(),
                 when: (*when).to_owned(),
             };
             Plan {
-                shown_on: *shown_on,
                 job: *job,
                 caught_by: rules.iter().map(caught).collect(),
             }
         }
         None => Plan {
-            shown_on: ScreenId::OVERVIEW,
             job: Job::Understand,
             caught_by: Vec::new(),
         },

@@ -171,9 +171,8 @@ impl Desk {
     /// Looks up all that is marked.
     pub async fn look_up(&mut self) {
         self.write("al").await;
-        self.until_phase(Phase::Plan).await;
-        self.press(&[Key::Enter]).await;
-        self.until_phase(Phase::Result).await;
+        self.until("the responses", |model| model.world.look_up.is_none())
+            .await;
     }
 
     /// Makes a plan for the marked payments and types its phrase, but does not start it.

@@ -84,7 +84,7 @@ async fn ended_at(moment: &'static str, job: Job) {
     let mut pty = seat.sit_with(&[("UNSTUCK_FAULT_LINE", &address)]);
     ask_about_the_oldest(&mut pty, &stuck.order);
     if job == Job::Resume {
-        pty.wait_for("ok DONE");
+        pty.wait_for(console::texts::LOOKED_UP);
         send_the_resume(&mut pty);
     }
     waits

@@ -242,7 +242,7 @@ async fn the_first_screen_shows_the_split_and_one_plan_finishes_it() {
         let mut console = operator.open_console();
         console.wait_for(r"27 charged but not recorded +EUR 1,353\.78");
         console.wait_for(r"3 declined +EUR 150\.57");
-        console.wait_for("F +finish all 30");
+        console.wait_for("F +resume 30: mark 27 as paid, 3 as failed");
         console.press(Key::Char('F'));
         finish_all(&mut console);
         read_step(&mut console, "(?s)ok DONE.*30 +done");
@@ -266,26 +266,32 @@ async fn one_approval_covers_the_plan_and_shows_the_same_totals() {
     let approver = shop.member("lee", "unstuck_approver").await;
     block_in_place(|| {
         let mut console = operator.open_console();
-        console.wait_for("F +finish all 30");
+        console.wait_for("F +resume 30: mark 27 as paid, 3 as failed");
         console.press(Key::Char('F'));
         finish_all(&mut console);
-        read_step(&mut console, "(?s)The run has ended.*30 +awaiting approval");
+        read_step(&mut console, "WAITING FOR AN APPROVER +The request is open");
+        console.press(Key::Escape);
+        read_step(&mut console, "(?s)The request is withdrawn.*30 +withdrawn");
+        console.press(Key::Char('n'));
+        finish_all(&mut console);
+        read_step(
+            &mut console,
+            "(?s)WAITING FOR AN APPROVER.*resume 30 payments",
+        );
 
         let mut second = approver.open_console();
-        second.wait_for("1 plan is waiting");
-        second.press(Key::Char('8'));
-        read_step(&mut second, "dana");
+        read_step(&mut second, "review the plan of dana: resume 30 payments");
+        second.wait_for(r"8 Log 1\b");
         second.press(Key::Enter);
         read_step(
             &mut second,
-            r"(?s)WAITING FOR APPROVAL.*27 +mark as paid +EUR 1,353\.78.*THE WHOLE PLAN",
+            r"(?s)NEEDS APPROVAL.*is production.*27 +mark as paid +EUR 1,353\.78",
         );
         second.press(Key::Char('A'));
         type_phrase(&mut second);
-        second.wait_for("(?s)The run has ended.*30 +approved");
+        second.wait_for("(?s)ok APPROVED.*30 +approved");
 
-        console.press(Key::Char('n'));
-        type_phrase(&mut console);
+        // The operator presses no further key.
         console.wait_for("(?s)ok DONE.*30 +done");
     });
     assert_each_ended_once(&mut shop, &operator, 30).await;

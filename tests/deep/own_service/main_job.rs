@@ -33,10 +33,7 @@ fn resume_in_console(operator: &Operator) {
     read_step(&mut console, "(?s)order o-lamp.*(TIMELINE|WHAT HAPPENED)");
 
     console.press(Key::Char('l'));
-    read_step(&mut console, "ok DONE +Provider look-up");
-    console.wait_for("ok yes +CAPTURED");
-    console.press(Key::Enter);
-    console.wait_gone("ok DONE +Provider look-up");
+    read_step(&mut console, "Looked up: charged but not recorded");
     console.wait_for("NEXT +resume.*ch_4");
 
     console.press(Key::Char('a'));

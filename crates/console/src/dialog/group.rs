@@ -8,17 +8,21 @@ use std::collections::BTreeMap;
 use super::form::{FieldName, TICKET};
 use super::steps::{Phase, Steps, Wish, plan_again};
 use crate::effect::{Effect, GroupTask};
-use crate::keys::keymap::{AppCommand, Command, GuardCommand, RowCommand};
+use crate::keys::keymap::{AppCommand, Command, GuardCommand, RowCommand, TicketCommand};
 use crate::msg::GroupMsg;
 use crate::out::{MarkChange, Open, Out};
 use crate::world::World;
 use guard::action::Request;
-use guard::plan::{Phrase, Refused};
+use guard::approval::ApprovalRequest;
+use guard::plan::{OperatorInput, Phrase, Refused};
 use guard::saved_plan::{PlanId, Progress, Review, Ruling, SavedPlan, Status, StepReport, Verdict};
 use payments::ids::RecordId;
-use payments::time::Now;
+use payments::time::{Instant, Now, Seconds};
 
+mod awaiting;
 mod view;
+
+use awaiting::{Awaiting, Turn};
 
 #[derive(Debug)]
 pub struct Group {
@@ -29,6 +33,8 @@ pub struct Group {
     results: Vec<StepReport>,
     /// The reason why the run ended before every step had a result.
     failure: Option<String>,
+    /// Present once the operator has confirmed the plan.
+    awaiting: Option<Awaiting>,
 }
 
 #[derive(Debug)]
@@ -77,6 +83,7 @@ impl Group {
             progress: Progress::start(all),
             results: Vec::new(),
             failure: None,
+            awaiting: None,
         }
     }
 
@@ -89,8 +96,26 @@ impl Group {
     }
 
     pub(super) fn is_expired(&self, now: Now) -> bool {
-        !self.awaits_approval()
-            && matches!(&self.job, Job::Finish { plan: Some(plan), .. } if plan.is_expired(now))
+        self.plan().is_some_and(|plan| plan.is_expired(now))
+    }
+
+    fn plan(&self) -> Option<&SavedPlan> {
+        match &self.job {
+            Job::Finish { plan, .. } => plan.as_deref(),
+            Job::Decide { .. } => None,
+        }
+    }
+
+    pub(super) fn needs_approval(&self) -> bool {
+        self.plan()
+            .is_some_and(|plan| plan.summary().needing_approval > 0)
+    }
+
+    /// Whether the run that is under way only stores requests for approval.
+    pub(super) fn is_requesting(&self) -> bool {
+        let all_need_it = |plan: &SavedPlan| plan.summary().needing_approval == plan.steps().len();
+        let is_first_run = self.awaiting.as_ref().is_some_and(|one| !one.has_started());
+        is_first_run && self.plan().is_some_and(all_need_it)
     }
 
     /// Whether the last run of this operator's plan has left requests for an approver.
@@ -146,11 +171,16 @@ impl Group {
             (Command::Row(RowCommand::Back), _) if steps.is_over() => {
                 Out::from(Effect::PollNow).closing()
             }
-            // Planning a large group again can take longer than its approval lasts.
-            (Command::Guard(GuardCommand::Again), Phase::Result) if self.awaits_approval() => {
-                steps.go(Phase::Phrase);
-                Out::none()
+            (Command::Row(RowCommand::Back), Phase::Awaiting) => self.withdraw(steps, world, now),
+            (Command::App(AppCommand::Quit), Phase::Awaiting) => Out::info(
+                "The request stays open. Once it is approved, press F on tab 1 to run the plan.",
+                now,
+            )
+            .closing(),
+            (Command::App(AppCommand::Copy), Phase::Awaiting) => {
+                Effect::Copy(self.message_for_approver(world)?).into()
             }
+            (Command::Ticket(TicketCommand::Export), _) => Open::Report.into(),
             (Command::Guard(GuardCommand::Again), _) => match &self.job {
                 Job::Finish { ids, .. } => {
                     let open = ids
@@ -170,16 +200,11 @@ impl Group {
                 steps.go(Phase::Plan);
                 Out::none()
             }
-            (
-                Command::Guard(GuardCommand::TakeBack | GuardCommand::BreakGlass)
-                | Command::App(AppCommand::Actions),
-                _,
-            ) => Out::info(
-                "That key applies to a single record. Close this plan, open the record and press a.",
-                now,
-            ),
-            (Command::Guard(GuardCommand::ReadBack), _) => Out::info(
-                "Press n for a new plan. It reads every payment again and repeats nothing.",
+            (Command::Guard(GuardCommand::TakeBack), Phase::Plan) if self.is_review() => {
+                self.begin_decision(Verdict::Withdraw, steps, world, now)
+            }
+            (Command::Guard(GuardCommand::TakeBack | GuardCommand::BreakGlass), _) => Out::info(
+                "That key applies to a single payment. Close this plan, open the payment and press a.",
                 now,
             ),
             _ => return None,
@@ -204,9 +229,17 @@ impl Group {
         let Some(first) = review.waiting().next() else {
             return Out::info("No request of this plan is waiting for approval.", now);
         };
-        let own = Ruling::precheck(first, &world.setup.context)
-            .err()
-            .map(|refused| refused.to_string());
+        if is_being_sent(review, world.db_now(now)) {
+            return Out::info("Its author is still sending this plan. Wait a moment.", now);
+        }
+        let context = &world.setup.context;
+        let own = match chosen {
+            Verdict::Approve | Verdict::Refuse => Ruling::precheck(first, context)
+                .err()
+                .map(|refused| refused.to_string()),
+            Verdict::Withdraw => (!first.is_of(context))
+                .then(|| format!("Only {} can withdraw this request.", first.operator)),
+        };
         if let Some(why) = world.why_not(Request::Resume, now).or(own) {
             return Out::caution(why, now);
         }
@@ -218,6 +251,9 @@ impl Group {
                 steps.go(Phase::Phrase);
             }
             Verdict::Refuse => steps.ask(&[(FieldName::Remark, "Why do you refuse? (optional)")]),
+            Verdict::Withdraw => {
+                steps.ask(&[(FieldName::Remark, "Why do you withdraw it? (optional)")]);
+            }
         }
         Out::none()
     }
@@ -243,19 +279,25 @@ impl Group {
             }
             (Phase::Reason | Phase::Phrase, _) if steps.on_screen.can_be_answered(now) => {
                 match self.confirm(steps, world, now) {
-                    Ok(task) => {
-                        self.results.clear();
-                        self.failure = None;
-                        steps.wish = Wish::GoOn;
-                        steps.go(Phase::Acting);
-                        return Effect::Group(steps.run, task).into();
-                    }
+                    Ok(task) => return self.start(steps, task),
                     Err(refused) => steps.refuse(refused),
                 }
             }
             _ => {}
         }
         Out::none()
+    }
+
+    fn start(&mut self, steps: &mut Steps, task: GroupTask) -> Out {
+        self.progress = Progress::start(match &task {
+            GroupTask::Decide(ruling) => ruling.requests().len(),
+            _ => self.plan().map_or(0, |plan| plan.steps().len()),
+        });
+        self.results.clear();
+        self.failure = None;
+        steps.wish = Wish::GoOn;
+        steps.go(Phase::Acting);
+        Effect::Group(steps.run, task).into()
     }
 
     fn confirm(&mut self, steps: &Steps, world: &World, now: Now) -> Result<GroupTask, Refused> {
@@ -267,8 +309,9 @@ impl Group {
             Job::Finish {
                 plan: Some(plan), ..
             } => {
-                self.progress = Progress::start(plan.steps().len());
-                let confirmed = SavedPlan::clone(plan).confirm_by_phrase(words, context, now)?;
+                let confirmed =
+                    SavedPlan::clone(plan).confirm_by_phrase(words.clone(), context, now)?;
+                self.awaiting = Some(Awaiting::new(confirmed.id().clone(), words));
                 Ok(GroupTask::Apply(Box::new(confirmed)))
             }
             Job::Decide {
@@ -276,7 +319,6 @@ impl Group {
                 verdict,
                 ..
             } => {
-                self.progress = Progress::start(review.requests.len());
                 let ruling = review.clone().decide(*verdict, &words, context)?;
                 Ok(GroupTask::Decide(Box::new(ruling)))
             }
@@ -284,8 +326,90 @@ impl Group {
         }
     }
 
+    /// Withdraws the requests that are still waiting.
+    fn withdraw(&mut self, steps: &mut Steps, world: &World, now: Now) -> Out {
+        let Some(review) = self.awaiting.as_ref().and_then(|one| one.review.clone()) else {
+            return Out::info("The requests are still being read. Press Esc again.", now);
+        };
+        let no_reason = OperatorInput::default();
+        match review.decide(Verdict::Withdraw, &no_reason, &world.setup.context) {
+            Ok(ruling) => {
+                self.awaiting = None;
+                self.start(steps, GroupTask::Decide(Box::new(ruling)))
+            }
+            Err(refused) => Out::caution(refused.to_string(), now),
+        }
+    }
+
+    /// Follows the approval of a confirmed plan, and starts its run.
+    pub(super) fn on_poll(&mut self, steps: &mut Steps, world: &World, now: Now) -> Out {
+        if let (Phase::Plan, Job::Decide { id, review, .. }) = (&steps.phase, &self.job)
+            && review
+                .as_ref()
+                .is_some_and(|one| is_being_sent(one, world.db_now(now)))
+        {
+            return Effect::Group(steps.run, GroupTask::Review(id.clone())).into();
+        }
+        let (
+            Phase::Awaiting,
+            Some(awaiting),
+            Job::Finish {
+                plan: Some(plan), ..
+            },
+        ) = (&steps.phase, &mut self.awaiting, &self.job)
+        else {
+            return Out::none();
+        };
+        match awaiting.turn(world.latest_poll.db_now(now)) {
+            Turn::Run if world.why_not(Request::Resume, now).is_none() => {
+                let (plan, input) = (SavedPlan::clone(plan), awaiting.input.clone());
+                awaiting.note_start();
+                match plan.confirm_by_phrase(input, &world.setup.context, now) {
+                    Ok(confirmed) => {
+                        return self.start(steps, GroupTask::Apply(Box::new(confirmed)));
+                    }
+                    Err(refused) => steps.refuse(refused),
+                }
+            }
+            Turn::End(why) => steps.refuse(Refused::new(why, "Talk to the approver.")),
+            Turn::Run | Turn::Wait => return self.read_requests(steps, world),
+        }
+        Out::none()
+    }
+
+    /// Reads the requests again if the audit log has grown, because each decision is logged.
+    fn read_requests(&mut self, steps: &Steps, world: &World) -> Out {
+        let (Some(awaiting), Some(snapshot)) = (&mut self.awaiting, world.snapshot()) else {
+            return Out::none();
+        };
+        let newest = snapshot.log.value().and_then(|log| log.first());
+        let newest = newest.map(|entry| entry.id);
+        // An earlier plan for the same payments may have made the requests.
+        let is_awaited = |request: &&ApprovalRequest| {
+            let mut results = self.results.iter();
+            results.any(|report| report.result.request == Some(request.number))
+        };
+        let mut listed = snapshot.approvals.value().into_iter().flatten();
+        if let Some(id) = listed
+            .find(is_awaited)
+            .and_then(|one| PlanId::in_reason(&one.reason))
+        {
+            awaiting.id = id;
+        }
+        if std::mem::replace(&mut awaiting.read_at, newest) == newest && awaiting.review.is_some() {
+            return Out::none();
+        }
+        Effect::Group(steps.run, GroupTask::Review(awaiting.id.clone())).into()
+    }
+
     /// Handles a response. One that does not belong to the current step is ignored.
-    pub(super) fn on_answer(&mut self, steps: &mut Steps, world: &World, msg: GroupMsg) -> Out {
+    pub(super) fn on_answer(
+        &mut self,
+        steps: &mut Steps,
+        world: &World,
+        msg: GroupMsg,
+        now: Now,
+    ) -> Out {
         let context = &world.setup.context;
         match (msg, &steps.phase, &mut self.job) {
             (GroupMsg::Batch(progress, _), Phase::Preparing, _) => self.progress = progress,
@@ -298,7 +422,11 @@ impl Group {
                 (*plan, *gaps) = (Some(made), missing);
                 steps.go(Phase::Plan);
             }
-            (GroupMsg::Requests(read), Phase::Preparing, Job::Decide { review, .. }) => {
+            (
+                GroupMsg::Requests(read),
+                Phase::Preparing | Phase::Plan,
+                Job::Decide { review, .. },
+            ) => {
                 self.phrase = read.waiting().next().map(|_| read.phrase(context));
                 *review = Some(read);
                 steps.go(Phase::Plan);
@@ -317,11 +445,48 @@ impl Group {
                 self.failure = Some(why);
                 steps.go(Phase::Result);
             }
-            (GroupMsg::Ended, Phase::Acting, _) => steps.go(Phase::Result),
+            (GroupMsg::Sent(count), Phase::Acting, _) => {
+                self.progress.done = self.results.len() + count;
+            }
+            (GroupMsg::Ended, Phase::Acting, _) => return self.end_run(steps, world),
+            (GroupMsg::Requests(read), Phase::Awaiting, _) => {
+                if let Some(awaiting) = &mut self.awaiting {
+                    awaiting.review = Some(read);
+                }
+                return self.on_poll(steps, world, now);
+            }
+            (GroupMsg::Failed(why), Phase::Awaiting, _) => {
+                if let Some(awaiting) = &mut self.awaiting {
+                    awaiting.read_at = None;
+                }
+                return Out::caution(why, now);
+            }
             _ => {}
         }
         Out::none()
     }
+
+    /// Shows the result, unless the run has left requests for an approver and nothing went wrong.
+    fn end_run(&mut self, steps: &mut Steps, world: &World) -> Out {
+        let counts = self.counts();
+        let has_stopped = steps.wish != Wish::GoOn
+            || counts
+                .keys()
+                .any(|status| status.stops_the_run() || *status == Status::NotAttempted);
+        if self.awaiting.is_none() || !self.awaits_approval() || has_stopped {
+            steps.go(Phase::Result);
+            return Out::none();
+        }
+        steps.go(Phase::Awaiting);
+        self.read_requests(steps, world)
+    }
+}
+
+/// Whether more requests of a plan are about to arrive.
+fn is_being_sent(review: &Review, now: Instant) -> bool {
+    const LONGEST_BATCH: Seconds = Seconds(30);
+    let newest = review.requests.iter().map(|one| one.at).max();
+    review.missing().is_some() && newest.is_some_and(|at| LONGEST_BATCH.after(at) > now)
 }
 
 /// Returns the payments whose step was carried out.

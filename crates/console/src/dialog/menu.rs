@@ -8,7 +8,7 @@ use ratatui::layout::Rect;
 use crate::decision;
 use crate::keys::keymap::{AppCommand, Command, RowCommand, Scope, label};
 use crate::list::moved;
-use crate::out::{MarkChange, Open, Out, Start};
+use crate::out::{MarkChange, Open, Out};
 use crate::screen::record::next_lines;
 use crate::texts::NOTHING_SENT;
 use crate::ui::widgets::panel::dialog;
@@ -56,10 +56,8 @@ impl Menu {
             (Command::Row(RowCommand::Enter), _) if let Some(request) = requests.get(self.at) => {
                 self.on_command(world, Command::Ask(*request))
             }
-            (Command::Ask(request), Some(id)) => Open::Plan(request, id, Start::Confirmed).into(),
-            (Command::Ask(Request::LookUp), None) => {
-                Open::LookUp(world.marks.ids(), Start::Confirmed).into()
-            }
+            (Command::Ask(request), Some(id)) => Open::Plan(request, id).into(),
+            (Command::Ask(Request::LookUp), None) => Open::LookUp(world.marks.ids()).into(),
             (Command::Ask(Request::Resume), None) => Open::Group(world.marks.ids()).into(),
             (Command::Row(RowCommand::Unmark), _) => Out {
                 mark: Some(MarkChange::Clear),
@@ -76,7 +74,7 @@ impl Menu {
         let (whose, mut lines) = if let Some(id) = &self.id {
             let head = Line::new(Role::Dim, "   RECORD  ").then(id.to_string());
             (
-                id.to_string(),
+                world.name_of(id),
                 [vec![head], next_lines(world, id, now)].concat(),
             )
         } else {

@@ -8,7 +8,7 @@ use ratatui::layout::Rect;
 use crate::effect::Effect;
 use crate::keys::keymap::{AppCommand, Command, RowCommand, Scope, label};
 use crate::list::moved;
-use crate::out::{Open, Out, Start};
+use crate::out::{Open, Out};
 use crate::ui::widgets::panel::dialog;
 use crate::ui::{Canvas, Line, Role};
 use crate::world::World;
@@ -31,9 +31,7 @@ pub struct Card {
 impl Card {
     pub fn on_command(&mut self, world: &World, command: Command, now: Now) -> Out {
         match (command, &self.on) {
-            (Command::Ask(request), Some(id)) => {
-                Open::Plan(request, id.clone(), Start::Confirmed).into()
-            }
+            (Command::Ask(request), Some(id)) => Open::Plan(request, id.clone()).into(),
             (Command::Ask(_), None) => {
                 Out::info("Select a record first. Tabs 2 and 3 list the records.", now).closing()
             }

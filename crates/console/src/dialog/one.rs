@@ -6,7 +6,7 @@ use super::steps::{Finished, Phase, Steps, plan_again};
 use crate::effect::Effect;
 use crate::keys::keymap::{AppCommand, Command, GuardCommand, RowCommand};
 use crate::msg::Acted;
-use crate::out::{Open, Out, Start};
+use crate::out::{Open, Out};
 use crate::world::World;
 use guard::action::{ConfirmLevel, Request};
 use guard::approval::{ApprovalProgress, ApprovalState, newest_of};
@@ -14,10 +14,8 @@ use guard::log::Outcome;
 use guard::plan::{Phrase, Plan, Refused, draw};
 use guard::plan_line::{PlanLine, ReadBack};
 use guard::record_facts::RecordFacts;
-use payments::evidence::LookupOutcome;
 use payments::ids::{ApprovalId, RecordId, ResumeId};
 use payments::policy::Context;
-use payments::time::clock;
 use payments::time::{Now, Seconds, age};
 
 mod approval_view;
@@ -155,13 +153,12 @@ impl One {
             (Command::Guard(GuardCommand::Again), Some(number)) => {
                 Open::Approval(id, number).into()
             }
-            (Command::Guard(GuardCommand::Again), None) => {
-                Open::Plan(steps.request, id, Start::Confirmed).into()
-            }
+            (Command::Guard(GuardCommand::Again), None) => Open::Plan(steps.request, id).into(),
             (Command::Guard(GuardCommand::PreviousField), _) if self.way == PlanGoal::Approve => {
                 steps.go(Phase::Plan);
                 Out::none()
             }
+            (Command::Row(RowCommand::LookUp), Some(_)) => Open::LookUp(vec![id]).into(),
             (Command::App(AppCommand::Actions), _) => Open::Menu(id).into(),
             (Command::Guard(turn), _)
                 if steps.phase == Phase::Plan && steps.on_screen.can_be_answered(now) =>
@@ -277,12 +274,7 @@ impl One {
             Ok(()) if self.answers.is_some() && steps.phase == Phase::Plan => {}
             Ok(()) => steps.go(Phase::Plan),
         }
-        let goes_on = steps.start == Start::AtOnce && steps.phase == Phase::Plan;
-        if goes_on {
-            self.check(steps, world, now)
-        } else {
-            Out::none()
-        }
+        Out::none()
     }
 
     fn draw_up(
@@ -363,25 +355,9 @@ impl One {
     }
 
     pub(super) fn acted(&mut self, steps: &mut Steps, acted: Acted) -> Out {
-        let unstored = acted.evidence.as_ref().filter(|one| one.id.is_none());
-        let describe = |promise: &PlanLine| match (&acted.after, unstored, promise) {
-            // In read-only mode a look-up is kept in memory. That is its normal end, and the database cannot confirm it.
-            (_, Some(made), PlanLine::AskProvider { .. }) => {
-                let describe = format!("{} at {}", made.outcome.as_str(), clock(made.started_at));
-                match made.outcome {
-                    LookupOutcome::Unreachable { .. } => ReadBack::NotKnown(describe),
-                    LookupOutcome::Found { .. } | LookupOutcome::NotFound { .. } => {
-                        ReadBack::Yes(describe)
-                    }
-                }
-            }
-            (_, Some(_), PlanLine::EvidenceKept { .. })
-                if matches!(acted.outcome, Outcome::Done { .. }) =>
-            {
-                ReadBack::Yes("until this console is closed".to_owned())
-            }
-            (Ok(Some(after)), ..) => promise.read_back(after),
-            (Ok(None) | Err(_), ..) => ReadBack::NotKnown("not verified".to_owned()),
+        let describe = |promise: &PlanLine| match &acted.after {
+            Ok(Some(after)) => promise.read_back(after),
+            Ok(None) | Err(_) => ReadBack::NotKnown("not verified".to_owned()),
         };
         let read_back = self
             .promises

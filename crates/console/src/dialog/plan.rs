@@ -7,7 +7,6 @@ use ratatui::layout::Rect;
 
 use super::form::FieldName;
 use super::group::Group;
-use super::look_up::GroupLookUp;
 use super::one::One;
 use super::steps::{Finished, Phase, Steps, Wish, plan_again};
 use crate::effect::{Effect, Run};
@@ -19,7 +18,6 @@ use crate::ui::layout::top;
 use crate::ui::widgets::panel::dialog;
 use crate::ui::{Canvas, Line, Role};
 use crate::world::World;
-use guard::action::Request;
 use guard::log::Outcome;
 use guard::plan::{Phrase, Plan, Refused};
 use guard::record_facts::RecordFacts;
@@ -38,7 +36,6 @@ pub struct PlanDialog {
 #[derive(Debug)]
 pub enum Subject {
     One(Box<One>),
-    LookUp(Box<GroupLookUp>),
     Group(Box<Group>),
 }
 
@@ -46,16 +43,18 @@ impl PlanDialog {
     pub fn scope(&self) -> Scope {
         match (&self.steps.phase, &self.subject) {
             (Phase::Plan, Subject::One(one)) if one.answers.is_some() => Scope::Asked,
-            (Phase::Plan, Subject::Group(group)) if group.is_review() => Scope::Asked,
+            (Phase::Plan, Subject::Group(group)) if group.is_review() => Scope::PlanAsked,
             (Phase::Plan, _) => Scope::Plan,
             (Phase::Send, _) => Scope::Send,
             (Phase::Reason, _) if self.steps.focus() == Some(FieldName::Remark) => Scope::Answer,
             (Phase::Reason, _) => Scope::Reason,
             (Phase::Phrase, _) => Scope::Phrase,
             (Phase::Acting, _) if self.steps.wish == Wish::Leave => Scope::Leaving,
-            (Phase::Acting, Subject::Group(_) | Subject::LookUp(_)) => Scope::Batches,
+            (Phase::Acting, Subject::Group(_)) => Scope::Batches,
+            (Phase::Awaiting, _) => Scope::Awaiting,
             (Phase::Preparing | Phase::Checking | Phase::Acting, _) => Scope::Waiting,
-            (Phase::Result | Phase::Refused(_), _) => Scope::Result,
+            (Phase::Result | Phase::Refused(_), Subject::Group(_)) => Scope::PlanResult,
+            (Phase::Result | Phase::Refused(_), Subject::One(_)) => Scope::Result,
         }
     }
 
@@ -91,7 +90,6 @@ impl PlanDialog {
     pub fn phrase(&self) -> Option<&Phrase> {
         match &self.subject {
             Subject::One(one) => one.phrase(),
-            Subject::LookUp(_) => None,
             Subject::Group(group) => group.phrase(),
         }
     }
@@ -101,26 +99,32 @@ impl PlanDialog {
         match &self.subject {
             _ if self.steps.phase != Phase::Acting => None,
             Subject::One(one) => Some(&one.id),
-            Subject::LookUp(_) | Subject::Group(_) => None,
+            Subject::Group(_) => None,
         }
     }
 
     /// Whether a change is being planned or made right now.
     pub fn writes(&self) -> bool {
-        let is_planned = !self.steps.is_over() && self.steps.phase != Phase::Preparing;
+        let is_planned = !self.steps.is_over()
+            && !matches!(self.steps.phase, Phase::Preparing | Phase::Awaiting);
         let changes = match &self.subject {
             Subject::One(one) => one.writes(&self.steps),
-            Subject::LookUp(_) => false,
             Subject::Group(group) => group.phrase().is_some(),
         };
-        is_planned && changes && self.steps.request != Request::LookUp
+        is_planned && changes
+    }
+
+    /// Returns the effect that reads the approval request on screen again, after a look-up for it.
+    pub fn reread_request(&self) -> Option<Effect> {
+        let one = self.one().filter(|one| one.answers.is_some())?;
+        (self.steps.phase == Phase::Plan).then(|| Effect::Prepare(self.steps.run, one.id.clone()))
     }
 
     /// Returns the result for one record, if its outcome is unknown.
     fn unknown(&mut self) -> Option<&mut Finished> {
         let last = match &mut self.subject {
             Subject::One(one) => one.finished.as_mut(),
-            Subject::LookUp(_) | Subject::Group(_) => None,
+            Subject::Group(_) => None,
         };
         last.filter(|finished| matches!(finished.outcome, Outcome::Unknown { .. }))
     }
@@ -128,7 +132,6 @@ impl PlanDialog {
     pub fn on_command(&mut self, world: &World, command: Command, now: Now) -> Out {
         let own = match &mut self.subject {
             Subject::One(one) => one.on_command(&mut self.steps, world, command, now),
-            Subject::LookUp(look_up) => look_up.on_command(&mut self.steps, world, command),
             Subject::Group(group) => group.on_command(&mut self.steps, world, command, now),
         };
         if let Some(out) = own {
@@ -190,7 +193,6 @@ impl PlanDialog {
         match &mut self.subject {
             _ if !goes_on => Out::none(),
             Subject::One(one) => one.next(&mut self.steps, world, now),
-            Subject::LookUp(look_up) => look_up.start(&mut self.steps, world, now),
             Subject::Group(group) => group.next(&mut self.steps, world, now),
         }
     }
@@ -228,10 +230,9 @@ impl PlanDialog {
                 one.checked(steps, world, checked(read), now)
             }
             (GuardMsg::Acted(acted), Phase::Acting, Subject::One(one)) => one.acted(steps, *acted),
-            (GuardMsg::Group(msg), Phase::Acting, Subject::LookUp(look_up)) => {
-                look_up.on_answer(steps, world, msg)
+            (GuardMsg::Group(msg), _, Subject::Group(group)) => {
+                group.on_answer(steps, world, msg, now)
             }
-            (GuardMsg::Group(msg), _, Subject::Group(group)) => group.on_answer(steps, world, msg),
             (GuardMsg::ReadBack(read), ..) => {
                 if let Some(finished) = self.unknown() {
                     finished.log = Some(match read {
@@ -283,16 +284,13 @@ impl PlanDialog {
                 seen.version.short()
             ))
         });
-        match (
-            changed.filter(|_| self.steps.request != Request::LookUp),
-            &mut self.subject,
-        ) {
+        match (changed, &mut self.subject) {
             (Some(why), _) => {
                 self.steps.refuse(plan_again(&why));
                 Out::caution(format!("{why} The plan is refused."), now)
             }
             (None, Subject::One(one)) => one.on_poll(&mut self.steps, world, now),
-            (None, Subject::LookUp(_) | Subject::Group(_)) => Out::none(),
+            (None, Subject::Group(group)) => group.on_poll(&mut self.steps, world, now),
         }
     }
 
@@ -317,7 +315,6 @@ impl PlanDialog {
         }
         lines.extend(match &self.subject {
             Subject::One(one) => one.page(&self.steps, world, width, now),
-            Subject::LookUp(look_up) => look_up.page(&self.steps, world),
             Subject::Group(group) => group.page(&self.steps, world, now),
         });
         lines
@@ -326,7 +323,6 @@ impl PlanDialog {
     pub fn view(&self, world: &World, canvas: &mut Canvas<'_>, area: Rect, now: Now) {
         let (title, frame, names) = match &self.subject {
             Subject::One(one) => one.outline(world, self.steps.request),
-            Subject::LookUp(look_up) => look_up.outline(),
             Subject::Group(group) => group.outline(),
         };
         let loud = if frame == Role::Dialog {
@@ -359,7 +355,9 @@ impl PlanDialog {
         let here = match self.steps.phase {
             Phase::Preparing | Phase::Plan => 1,
             Phase::Reason => 2,
-            Phase::Send | Phase::Phrase => names.len().saturating_sub(1),
+            Phase::Acting if self.group().is_some_and(Group::is_requesting) => 4,
+            Phase::Phrase if self.group().is_some_and(Group::needs_approval) => 3,
+            Phase::Send | Phase::Phrase | Phase::Awaiting => names.len().saturating_sub(1),
             _ => names.len(),
         };
         names

@@ -10,6 +10,7 @@ use crate::out::{Open, Out};
 use crate::tab::Name;
 use crate::ui::widgets::panel::dialog;
 use crate::ui::{Canvas, Line, Role};
+use crate::world::team::Seat;
 use crate::world::{SecondOperator, World};
 use payments::text::page::{Kind, Page};
 use payments::text::safe_value;
@@ -129,7 +130,31 @@ impl Reader {
     }
 }
 
-/// Builds the help page. The keys of the active scopes come first.
+const ON_CALL_KEYS: &[(&str, &str)] = &[
+    ("1", "Overview: what is wrong, and the next step"),
+    ("j k", "Move down and up; the arrow keys work too"),
+    ("Enter", "Open the selected line"),
+    ("Esc", "Go back"),
+    ("F", "Resume all that can be resumed, with one plan"),
+    ("l", "Ask the provider about this payment (read-only)"),
+    ("a", "Actions for this payment: resume, note, escalate"),
+    ("7", "Ticket: was this customer charged twice?"),
+    ("e", "On the Overview: write the incident report"),
+    ("q", "Quit"),
+];
+
+const SUPPORT_KEYS: &[(&str, &str)] = &[
+    ("/", "Search for a customer's payment"),
+    ("j k", "Move down and up; the arrow keys work too"),
+    ("Enter", "Open the selected line"),
+    ("y", "Copy the reply for the customer"),
+    ("t", "Show the reply in the next language"),
+    ("l", "Ask the provider again (read-only)"),
+    ("Y", "Copy the facts for on-call"),
+    ("Esc", "Go back"),
+];
+
+/// Builds the help page. The main keys come first, and then those of the active scopes.
 pub fn help(world: &World, here: &[Scope], screens: &[Name], commands: &[(&str, &str)]) -> Reader {
     let mut order = here.to_vec();
     order.extend(Scope::ALL.iter().filter(|s| !here.contains(s)));
@@ -157,6 +182,14 @@ pub fn help(world: &World, here: &[Scope], screens: &[Name], commands: &[(&str, 
         }
     };
     let seat = world.setup.team.seat;
+    let main_keys = match seat {
+        Seat::OnCall => ON_CALL_KEYS,
+        Seat::Support => SUPPORT_KEYS,
+    };
+    let main_keys = main_keys
+        .iter()
+        .map(|(key, says)| ((*key).to_owned(), *says));
+    part("The keys that matter", "", main_keys.collect());
     part(
         "Your own keys",
         "",

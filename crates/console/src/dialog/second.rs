@@ -148,12 +148,12 @@ fn looked_up(facts: &RecordFacts, context: &Context) -> String {
             )
         }
         Some(theirs) => format!(
-            "none yet (press a, then l). The newest look-up is by {}, at {}: {}",
+            "none yet (press l). The newest look-up is by {}, at {}: {}",
             theirs.operator,
             clock(theirs.started_at),
             theirs.outcome.as_str()
         ),
-        None => "none yet (press a, then l)".to_owned(),
+        None => "none yet (press l)".to_owned(),
     }
 }
 

@@ -5,7 +5,6 @@ use crate::effect::{Effect, Run};
 use crate::keys::field::Field;
 use crate::keys::input::OnScreen;
 use crate::msg::Acted;
-use crate::out::Start;
 use crate::texts::{MORE_TO_TYPE, PHRASE_MATCHES};
 use crate::ui::{Line, Role};
 use guard::action::Request;
@@ -29,6 +28,8 @@ pub enum Phase {
     Checking,
     /// The action was sent and has no response yet.
     Acting,
+    /// A confirmed plan for many payments waits for its approval, and then runs.
+    Awaiting,
     Result,
     /// The plan was refused, and nothing was sent.
     Refused(Refused),
@@ -49,7 +50,6 @@ pub struct Steps {
     /// Responses for other runs are ignored.
     pub run: Run,
     pub request: Request,
-    pub start: Start,
     pub phase: Phase,
     pub wish: Wish,
     pub form: Form,
@@ -61,18 +61,12 @@ pub struct Steps {
 
 impl Steps {
     /// Starts the steps. `ticket` is prefilled from the previous action.
-    pub fn new(run: Run, request: Request, start: Start, ticket: &str) -> Self {
+    pub fn new(run: Run, request: Request, ticket: &str) -> Self {
         let (mut form, on_screen) = (Form::default(), OnScreen::not_yet());
         form.set(FieldName::Ticket, ticket);
-        let start = if request == Request::LookUp {
-            start
-        } else {
-            Start::Confirmed
-        };
         Self {
             run,
             request,
-            start,
             phase: Phase::Preparing,
             wish: Wish::GoOn,
             form,

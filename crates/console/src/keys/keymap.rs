@@ -40,6 +40,8 @@ pub enum Scope {
     Plan,
     /// The guard: reading an approval request.
     Asked,
+    /// The guard: reading the approval request of a plan for many payments.
+    PlanAsked,
     /// The guard: previewing an approval request.
     Send,
     /// The guard: writing the reason.
@@ -50,10 +52,14 @@ pub enum Scope {
     Phrase,
     /// The guard: waiting for a response.
     Waiting,
-    /// Many payments are being looked up, changed or approved.
+    /// Many payments are being changed or approved.
     Batches,
+    /// A confirmed plan for many payments waits for its approval.
+    Awaiting,
     /// The guard: reading the result.
     Result,
+    /// The guard: reading the result of a plan for many payments.
+    PlanResult,
     /// The guard: acknowledging a finding.
     Acknowledge,
     /// The card that says why nothing is deleted.
@@ -101,7 +107,10 @@ impl Scope {
             Self::Answer => "Action: refusing or withdrawing a request",
             Self::Phrase => "Action: type to confirm",
             Self::Waiting => "Action: waiting",
-            Self::Batches => "A plan or look-up for many payments, while it runs",
+            Self::PlanAsked => "A plan for many payments: reading the approval request",
+            Self::Batches => "A plan for many payments: while it runs",
+            Self::Awaiting => "A plan for many payments: waiting for the approver",
+            Self::PlanResult => "A plan for many payments: result",
             Self::Result => "Action: result",
             Self::Acknowledge => "Acknowledging a finding",
             Self::NoDelete => "After trying to delete",

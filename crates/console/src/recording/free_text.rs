@@ -77,7 +77,9 @@ pub(super) fn mask_response(response: &mut GuardMsg) {
                 hide(&mut report.result.detail);
             }
         }
-        GuardMsg::Group(GroupMsg::Planned(..) | GroupMsg::Ended | GroupMsg::Failed(_))
+        GuardMsg::Group(
+            GroupMsg::Planned(..) | GroupMsg::Sent(_) | GroupMsg::Ended | GroupMsg::Failed(_),
+        )
         | GuardMsg::Prepared(Ok(None) | Err(_))
         | GuardMsg::Checked(Ok(None) | Err(_))
         | GuardMsg::ReadBack(Ok(None) | Err(_)) => {}

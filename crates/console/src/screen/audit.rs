@@ -1,10 +1,10 @@
 //! Tab 8, Log: the approval requests and the append-only audit log.
 //!
 //! ```text
-//!    STATE    ACTION RECORD            AMOUNT      ASKED BY  EXPIRES
-//!  ! waiting  adopt  shop-eu/…7Q4K-91  EUR 128.40  kim       14:33:27Z
-//!    ID     TIME       WHO    WHAT    TARGET            RESULT
-//!    au_17  14:03:41Z  dana   adopt   shop-eu/…7Q4K-91  done
+//!    STATE    ACTION        PAYMENTS          AMOUNT      ASKED BY  EXPIRES
+//!  ! waiting  mark as paid  shop-eu/…7Q4K-91  EUR 128.40  kim       14:33:27Z
+//!    TIME       WHO    WHAT          TARGET            RESULT
+//!    14:03:41Z  dana   mark as paid  shop-eu/…7Q4K-91  done
 //! ```
 
 use ratatui::layout::Rect;
@@ -201,11 +201,12 @@ impl Screen for AuditScreenState {
             );
         } else {
             let entry = |row: &Row| match row {
-                Row::Logged(id) => entries::entry(world, *id).map(entries::cells),
+                Row::Logged(id) => entries::entry(world, *id).map(|one| entries::shown(world, one)),
                 Row::Asked(_) => None,
             };
             let selected = at.and_then(|at| at.checked_sub(requests.len()));
-            rows::draw(canvas, second, entries::COLUMNS, (&log, selected), entry);
+            let columns = entries::COLUMNS.get(1..).unwrap_or_default();
+            rows::draw(canvas, second, columns, (&log, selected), entry);
         }
         let message = match state.cursor() {
             Some(Row::Asked(number)) => asked::request(world, *number).map(asked::detail_lines),
@@ -250,7 +251,12 @@ fn escalated(world: &World, snapshot: &Snapshot, now: Now) -> Line {
                     .owner
                     .as_ref()
                     .map_or_else(|| "anyone".into(), ToString::to_string);
-                format!(" {} from {} to {owner}: {}", h.id, h.by, h.note)
+                format!(
+                    " {} from {} to {owner}: {}",
+                    world.name_of(&h.id),
+                    h.by,
+                    h.note
+                )
             });
             Line::new(
                 Role::Caution,

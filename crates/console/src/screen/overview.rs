@@ -8,7 +8,7 @@
 //!    2 declined                   JPY 25,200
 //!  WHY
 //!  > 6 payments   pod-b was killed after calling labpay
-//!  DO   F  finish all 6
+//!  DO   F  resume 6: mark 4 as paid, 2 as failed
 //! ```
 
 use ratatui::layout::Rect;
@@ -18,22 +18,25 @@ use crate::keys::keymap::RowCommand;
 use crate::list::Cursor;
 use crate::list::{ListState, Reading};
 use crate::out::{Go, Open, Out};
-use crate::place::Focus;
 use crate::place::ScreenId;
+use crate::place::{Focus, Place};
 use crate::tab::{Name, Screen};
 use crate::ui::layout::{inset, left, top};
 use crate::ui::widgets::table;
 use crate::ui::{Canvas, Line, Role};
 use crate::world::World;
 use crate::world::latest_poll::Freshness;
+use crate::world::open_payments::Selection;
 use axis::Axis;
 use monitor::alarm::Level;
+use payments::ids::{ApprovalId, RecordId};
 use payments::query::Window;
 use payments::time::{Now, Seconds};
 
 mod axis;
 mod charts;
 mod lost;
+pub mod next_step;
 mod signals;
 mod story;
 
@@ -55,8 +58,9 @@ const NAME: Name = Name {
 /// The target that Enter opens.
 #[derive(Debug, Clone, PartialEq, Eq)]
 pub enum Item {
-    /// The records with one cause.
-    Cause(String),
+    Payments(Selection),
+    Payment(RecordId),
+    Approval(RecordId, ApprovalId),
     /// The rows that violate a rule.
     Rule(String),
     Screen(ScreenId),
@@ -72,6 +76,8 @@ struct Row {
 #[derive(Debug, Clone, Default)]
 pub struct OverviewScreenState {
     pub list: ListState<Item>,
+    /// The item on which the cursor stands until the operator moves it.
+    suggested: Option<Item>,
 }
 
 /// The minimum width at which the charts are shown beside the signals.
@@ -89,17 +95,33 @@ impl Screen for OverviewScreenState {
     }
 
     fn sync(&mut self, world: &World, _: Reading) {
-        // A cursor that was never moved stays on the worst item.
-        if self.list.position() == Some(0) {
-            self.list = ListState::default();
+        // A cursor that was never moved follows the next step, or else stays on the worst item.
+        let was_moved = self.list.cursor() != self.suggested.as_ref();
+        let items = story::items(world);
+        let next = next_step::next_step(world, &world.split()).and_then(|step| step.item);
+        self.suggested = next.or_else(|| items.first().cloned());
+        let is_kept = was_moved && self.list.cursor().is_some_and(|one| items.contains(one));
+        self.list.sync(items, Reading::No);
+        if let Some(item) = self.suggested.as_ref().filter(|_| !is_kept) {
+            self.list.select(item);
         }
-        self.list.sync(story::items(world), Reading::No);
+    }
+
+    fn focus(&mut self, world: &World, _: Focus) {
+        *self = Self::default();
+        self.sync(world, Reading::No);
     }
 
     fn on_command(&mut self, world: &World, command: RowCommand, now: Now) -> Option<Out> {
         Some(match (command, self.list.cursor().cloned()) {
-            (RowCommand::Enter, Some(Item::Cause(why))) => {
-                Go::Into(list_of(world, &why), Focus::Cause(why)).into()
+            (RowCommand::Enter, Some(Item::Payments(selection))) => {
+                Go::Into(list_of(world, &selection), Focus::Payments(selection)).into()
+            }
+            (RowCommand::Enter, Some(Item::Payment(id))) => {
+                Out::to(Place::Record(id, ScreenId::OVERVIEW))
+            }
+            (RowCommand::Enter, Some(Item::Approval(id, number))) => {
+                Open::Approval(id, number).into()
             }
             (RowCommand::Enter, Some(Item::Rule(id))) => {
                 Go::Into(ScreenId::RULES, Focus::Rule(id)).into()
@@ -111,16 +133,9 @@ impl Screen for OverviewScreenState {
             ),
             (RowCommand::LookUpAll, _) => match world.snapshot().map(|_| world.waiting())? {
                 waiting if waiting.is_empty() => Out::info("No payment needs a look-up.", now),
-                waiting => Out::look_up(world.to_look_up(waiting.into_iter())),
+                waiting => Open::LookUp(world.to_look_up(waiting.into_iter())).into(),
             },
-            (RowCommand::FinishAll, _) => Open::Group(
-                world
-                    .waiting()
-                    .into_iter()
-                    .map(|record| record.id.clone())
-                    .collect(),
-            )
-            .into(),
+            (RowCommand::FinishAll, _) => Open::Group(world.to_resume()).into(),
             _ => return None,
         })
     }
@@ -142,16 +157,24 @@ impl Screen for OverviewScreenState {
         );
         let axis = Axis::for_incident(assessment.shown().first().and_then(|alarm| alarm.since), at);
         let rest = inset(top(rest, u16::from(rest.height > 8)).1);
+        // Without records or responses, the signals would only repeat the summary.
+        let has_signals =
+            world.has_records() || snapshot.rates.value().is_some() || assessment.waiting.is_none();
         if area.width >= WIDE && rest.height > 8 {
-            let (left, right) = left(rest, rest.width.saturating_sub(SIGNALS));
+            let signals = if has_signals { SIGNALS } else { 0 };
+            let (left, right) = left(rest, rest.width.saturating_sub(signals));
             let role = if assessment.level == Level::Ok {
                 Role::Dim
             } else {
                 Role::Caution
             };
-            charts::view(world, snapshot, (axis, role), canvas, left);
-            signals::view(world, snapshot, axis, canvas, right);
-        } else if rest.height > 2 {
+            if charts::has_data(world, snapshot) {
+                charts::view(world, snapshot, (axis, role), canvas, left);
+                signals::view(world, snapshot, axis, canvas, right);
+            } else if has_signals {
+                signals::view(world, snapshot, axis, canvas, rest);
+            }
+        } else if rest.height > 2 && has_signals {
             signals::view(world, snapshot, axis, canvas, rest);
         }
     }
@@ -193,6 +216,11 @@ impl OverviewScreenState {
                 &table::mark(first == Some(place)).join(row.line.clone()),
             );
             if first == Some(place)
+                && matches!(
+                    row.item,
+                    Some(Item::Payments(_) | Item::Rule(_) | Item::Screen(_))
+                )
+                && !row.line.plain_text().contains("Enter")
                 && row.line.width(canvas.charset()) + 22 < usize::from(area.width)
             {
                 canvas.line_right(at, &hint);
@@ -202,11 +230,11 @@ impl OverviewScreenState {
     }
 }
 
-/// The list that shows the records of a group.
-fn list_of(world: &World, why: &str) -> ScreenId {
-    let group = world.records_of(why);
+/// Returns the list that shows these payments.
+fn list_of(world: &World, selection: &Selection) -> ScreenId {
+    let selected = world.selected(selection);
     let stuck = world.snapshot().and_then(|snapshot| snapshot.stuck.value());
-    let is_stuck = stuck.is_some_and(|stuck| stuck.iter().any(|record| group.contains(&record.id)));
+    let is_stuck = stuck.is_some_and(|stuck| stuck.iter().any(|record| selected.contains(&record)));
     if is_stuck {
         ScreenId::STUCK
     } else {

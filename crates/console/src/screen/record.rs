@@ -2,7 +2,7 @@
 //!
 //! ```text
 //!  !! UNKNOWN   We asked acme-psp to charge EUR 128.40. The outcome is unknown.
-//!    NEXT  look up at the provider first (press a, then l).
+//!    NEXT  look up at the provider first (press l).
 //!    ●━━━━━━━━◉╌╌╌╌╌╌╌╌○╌╌╌╌○     order ord_88213   payment pay_88213
 //!  WHAT HAPPENED   seconds since 13:41:15Z
 //!    0.0  ├── POST /payments ───▶│

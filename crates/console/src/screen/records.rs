@@ -11,6 +11,8 @@
 //! Each row is a record id, and its cells are looked up by that id. A row can therefore never show
 //! one record and act on another.
 
+use std::collections::HashSet;
+
 use ratatui::layout::Rect;
 
 use super::record;
@@ -28,6 +30,7 @@ use crate::ui::widgets::rows::{self, not_known, sentence};
 use crate::ui::widgets::table::{self, Table};
 use crate::ui::{Canvas, Line, Role};
 use crate::world::World;
+use crate::world::open_payments::Selection;
 use monitor::snapshot::{Signal, Snapshot};
 use payments::answer::Answer;
 use payments::ids::RecordId;
@@ -47,7 +50,7 @@ use sorting::compare;
 pub use sorting::{Order, Sort};
 
 /// The maximum number of groups shown above the rows.
-const GROUPS: usize = 3;
+const GROUPS: usize = 4;
 /// The width of the preview pane.
 const PREVIEW: u16 = 46;
 
@@ -85,8 +88,8 @@ pub struct RecordsScreenState {
     /// The sort key.
     pub sort: Sort,
     pub order: Order,
-    /// Only records with this cause.
-    pub cause: Option<String>,
+    /// Only the payments of this line of the Overview.
+    pub selection: Option<Selection>,
 }
 
 impl RecordsScreenState {
@@ -118,19 +121,34 @@ impl RecordsScreenState {
             .any(|record| matches(world, record, filter))
     }
 
-    /// The causes of the records of this list, each with how many there are.
-    fn groups(&self, world: &World) -> Vec<(String, usize)> {
-        let here = self.records(world);
-        let of_list = |id: &RecordId| here.iter().any(|record| record.id == *id);
-        let count = |ids: &[RecordId]| ids.iter().filter(|id| of_list(id)).count();
-        let groups = world
-            .causes()
-            .iter()
-            .map(|group| (count(&group.records), group.why.clone()));
-        groups
-            .filter(|(count, _)| *count > 0)
-            .map(|(count, why)| (why, count))
-            .collect()
+    /// Returns the records to show. A selection may include payments that put no money at risk,
+    /// which no list has.
+    fn unfiltered<'w>(&self, world: &'w World) -> Vec<&'w Record> {
+        match &self.selection {
+            Some(selection) => world.selected(selection),
+            None => self.records(world).iter().collect(),
+        }
+    }
+
+    /// Groups the records of this list by their state, or by their cause until one has a state.
+    fn groups(&self, world: &World) -> Vec<(Selection, usize)> {
+        let here: HashSet<&RecordId> = self.records(world).iter().map(|one| &one.id).collect();
+        let states = world.split().shares.into_keys();
+        let mut all: Vec<Selection> = states.map(Selection::State).collect();
+        if all.is_empty() {
+            let causes = world.causes().iter();
+            all.extend(causes.map(|group| Selection::Cause(group.why.clone())));
+        } else {
+            all.push(Selection::Unasked);
+        }
+        all.extend(self.selection.clone().filter(|own| !all.contains(own)));
+        let count = |selection: Selection| {
+            let selected = world.selected(&selection);
+            let is_shown = self.selection.as_ref() == Some(&selection)
+                || selected.iter().any(|record| here.contains(&record.id));
+            is_shown.then_some((selection, selected.len()))
+        };
+        all.into_iter().filter_map(count).collect()
     }
 }
 
@@ -140,6 +158,15 @@ impl Screen for RecordsScreenState {
             STUCK
         } else {
             UNKNOWN
+        }
+    }
+
+    /// Without idempotency records, the list of open payments is the list of stuck ones.
+    fn titles(&self, world: &World) -> [&'static str; 2] {
+        match self.which {
+            _ if world.has_records() => self.name().titles,
+            Which::Stuck => ["Records"; 2],
+            Which::Unknown => STUCK.titles,
         }
     }
 
@@ -172,19 +199,12 @@ impl Screen for RecordsScreenState {
     }
 
     fn sync(&mut self, world: &World, reading: Reading) {
-        let Some(all) = world
-            .snapshot()
-            .and_then(|snapshot| self.answer(snapshot).value())
-        else {
+        let is_read = |snapshot| self.answer(snapshot).value().is_some();
+        if !world.snapshot().is_some_and(is_read) {
             return;
-        };
-        let group = self.cause.as_ref().map(|why| world.records_of(why));
-        let of_group = |r: &&Record| group.as_ref().is_none_or(|group| group.contains(&r.id));
-        let mut kept: Vec<&Record> = all
-            .iter()
-            .filter(of_group)
-            .filter(|r| matches(world, r, &self.filter))
-            .collect();
+        }
+        let mut kept = self.unfiltered(world);
+        kept.retain(|record| matches(world, record, &self.filter));
         kept.sort_by(|a, b| compare(self.sort, a, b));
         if self.order == Order::Reversed {
             kept.reverse();
@@ -195,8 +215,8 @@ impl Screen for RecordsScreenState {
 
     fn focus(&mut self, world: &World, focus: Focus) {
         match focus {
-            Focus::Whole if self.cause.is_some() => self.cause = None,
-            Focus::Cause(why) => self.cause = Some(why),
+            Focus::Whole if self.selection.is_some() => self.selection = None,
+            Focus::Payments(selection) => self.selection = Some(selection),
             Focus::Filter(filter) => self.filter = filter,
             Focus::Record(id) => return self.list.select(&id),
             Focus::Whole | Focus::Rule(_) => return,
@@ -214,13 +234,13 @@ impl Screen for RecordsScreenState {
                 let groups = self.groups(world);
                 let here = groups
                     .iter()
-                    .position(|(why, _)| Some(why) == self.cause.as_ref());
-                self.cause = groups
+                    .position(|(one, _)| Some(one) == self.selection.as_ref());
+                self.selection = groups
                     .into_iter()
                     .nth(here.map_or(0, |here| here + 1))
-                    .map(|(why, _)| why);
+                    .map(|(one, _)| one);
             }
-            RowCommand::Back if self.cause.is_some() => self.cause = None,
+            RowCommand::Back if self.selection.is_some() => self.selection = None,
             RowCommand::Mark => {
                 return Some(Out {
                     mark: self.target(world).map(MarkChange::Toggle),
@@ -235,9 +255,8 @@ impl Screen for RecordsScreenState {
             }
             RowCommand::FinishAll => return Some(Open::Group(self.list.order().to_vec()).into()),
             RowCommand::LookUpAll => {
-                return Some(Out::look_up(world.to_look_up(
-                    self.list.order().iter().filter_map(|id| world.record(id)),
-                )));
+                let shown = self.list.order().iter().filter_map(|id| world.record(id));
+                return Some(Open::LookUp(world.to_look_up(shown)).into());
             }
             _ => return None,
         }
@@ -273,7 +292,10 @@ impl Screen for RecordsScreenState {
             return;
         }
         if self.list.order().is_empty() {
-            let text = match self.records(world).len() {
+            let text = match self.unfiltered(world).len() {
+                0 if self.selection.is_some() => {
+                    " No payment is left in this group. Press Esc for all."
+                }
                 0 if !snapshot.warnings.is_empty() => {
                     " ? No records are visible, but there may be some."
                 }
@@ -308,7 +330,7 @@ impl RecordsScreenState {
             },
         );
         let ids = self.list.order();
-        let (columns, cells) = columns::for_list(world, ids, now);
+        let (columns, cells) = columns::for_list(world, ids);
         let what = Table {
             columns: &columns,
             rows: ids.len(),
@@ -342,6 +364,7 @@ impl RecordsScreenState {
         let pulse = |signal| snapshot.signal_count(signal);
         let (signal, state) = match self.which {
             Which::Stuck => (Signal::Stuck, "STUCK"),
+            Which::Unknown if !world.has_records() => (Signal::Unknown, "STUCK"),
             Which::Unknown => (Signal::Unknown, "WITH UNKNOWN OUTCOME"),
         };
         let limit = spoken(world.setup.context.policy.stuck_after);
@@ -353,6 +376,7 @@ impl RecordsScreenState {
                         "money may have moved; {} more are pending too long",
                         pending.count
                     ),
+                    None if !world.has_records() => format!("open for more than {limit}"),
                     None => "money may have moved".to_owned(),
                 }
             }
@@ -382,22 +406,22 @@ impl RecordsScreenState {
         }
     }
 
-    /// Returns one line for each cause of the records in this list.
+    /// Returns one line for each group, or only that of the selected one.
     fn group_lines(&self, world: &World) -> Vec<Line> {
-        let groups = self.groups(world);
-        let shown = groups
-            .iter()
-            .enumerate()
-            .filter(|(place, (why, _))| *place < GROUPS || self.cause.as_ref() == Some(why));
+        let groups = self.groups(world).into_iter();
+        let shown = groups.filter(|(one, _)| self.selection.as_ref().is_none_or(|own| own == one));
+        let role = self
+            .selection
+            .as_ref()
+            .map_or(Role::Normal, |_| Role::Selected);
         let mut lines: Vec<Line> = shown
-            .map(|(_, (why, count))| {
-                let here = self.cause.as_ref() == Some(why);
-                let role = if here { Role::Selected } else { Role::Normal };
-                Line::new(Role::Heading, format!(" {count:>5}  ")).and(role, why.clone())
+            .take(GROUPS)
+            .map(|(selection, count)| {
+                Line::new(Role::Heading, format!(" {count:>5}  ")).and(role, selection.label())
             })
             .collect();
         if let Some(last) = lines.pop() {
-            let hint = if self.cause.is_some() {
+            let hint = if self.selection.is_some() {
                 "next group, Esc all"
             } else {
                 "shows one group"
@@ -420,9 +444,9 @@ impl RecordsScreenState {
         } else {
             &self.filter
         };
-        let total = self.records(world).len();
+        let total = self.unfiltered(world).len();
         // A poll returns one page of records, so say if there are more.
-        let page = match self.all(snapshot) {
+        let page = match self.all(snapshot).filter(|_| self.selection.is_none()) {
             Some(all) if usize::try_from(all.least()).is_ok_and(|all| all > total) => {
                 format!(" (oldest of {all})")
             }
@@ -482,7 +506,7 @@ fn under(
     let mut lines = Vec::new();
     if let Some(record) = world.record(id) {
         let (sentence, _) = record::sentence_of(world, record, now);
-        let name = cut(&id.to_string(), NAME_WIDTH, Keep::End, canvas.charset());
+        let name = cut(&world.name_of(id), NAME_WIDTH, Keep::End, canvas.charset());
         lines.push(Line::plain(format!(" {name}: ")).then(sentence));
     }
     let mut wrapped = wrapped(&lines, usize::from(area.width), canvas);

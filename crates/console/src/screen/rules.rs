@@ -244,6 +244,14 @@ const ROW_COLUMNS: &[Column] = &[
     Column::text("WHAT", 20, 1).up_to(80),
 ];
 
+/// The columns where no idempotency records are mapped.
+const PAYMENT_COLUMNS: &[Column] = &[
+    Column::ids("ORDER", 8, 0).up_to(24),
+    Column::numbers("AMOUNT", 12, 1),
+    Column::text("SINCE", 6, 3).up_to(17),
+    Column::text("WHAT", 20, 1).up_to(80),
+];
+
 fn head(world: &World, snapshot: &Snapshot, now: Now) -> Vec<Line> {
     let all = snapshot
         .rules
@@ -378,7 +386,8 @@ fn breaches(
     let (_, area) = top(area, u16::from(area.height > 6));
     let full = Line::new(Role::Heading, format!(" {}  ", report.rule.id))
         .then(report.rule.sentence.clone());
-    let source = Some(&report.rule.file).filter(|_| !report.rule.id.starts_with('I'));
+    let is_built_in = report.rule.id.starts_with('I') || is_live_rule(&report.rule.id);
+    let source = Some(&report.rule.file).filter(|_| !is_built_in);
     let full = full.and(
         Role::Dim,
         source
@@ -447,14 +456,14 @@ fn breaches(
                     key.map(|key| key.to_string()).or(reference),
                     b.at.map(|when| since(when, at)),
                 );
-                let ids = [
-                    rows::span(Role::Normal, ""),
-                    or(scope, "-"),
-                    or(key, "-"),
-                    or(payment, "-"),
-                ];
+                let ids = if world.has_records() {
+                    vec![or(scope, "-"), or(key, "-"), or(payment, "-")]
+                } else {
+                    vec![or(world.order_number(b.order.as_ref()).or(key), "-")]
+                };
                 Some(
-                    ids.into_iter()
+                    std::iter::once(rows::span(Role::Normal, ""))
+                        .chain(ids)
                         .chain([
                             or(money, "-"),
                             or(when, "-"),
@@ -469,7 +478,12 @@ fn breaches(
             let link = crate::dashboard::lines(link.as_slice());
             let (head, area) = top(area, u16::from(!link.is_empty()));
             canvas.lines(head, &link);
-            rows::draw(canvas, area, ROW_COLUMNS, (breaches, selected), row);
+            let columns = if world.has_records() {
+                ROW_COLUMNS
+            } else {
+                PAYMENT_COLUMNS
+            };
+            rows::draw(canvas, area, columns, (breaches, selected), row);
         }
     }
 }

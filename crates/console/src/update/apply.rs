@@ -1,21 +1,22 @@
 //! Applies the requests of screens and dialogs: navigation with its history, and opening dialogs.
 
+use super::look_up;
 use crate::dialog::Dialog;
 use crate::dialog::group::Group;
-use crate::dialog::look_up::GroupLookUp;
 use crate::dialog::menu::Menu;
 use crate::dialog::no_delete::Card;
 use crate::dialog::one::One;
 use crate::dialog::plan::{PlanDialog, Subject};
 use crate::dialog::reader::Reader;
 use crate::dialog::steps::Steps;
+use crate::drill::Drill;
 use crate::effect::{Effect, GroupTask, Run, TicketWish};
 use crate::keys::field::Field;
 use crate::list::Reading;
 use crate::model::{LineInput, Model, Typing};
-use crate::out::{Go, Open, Out, Start};
+use crate::out::{Go, Open, Out};
 use crate::place::{Focus, Place, ScreenId};
-use crate::screen::records;
+use crate::screen::{overview, records};
 use crate::world::World;
 use crate::world::team::Seat;
 use guard::action::Request;
@@ -40,7 +41,9 @@ impl Model {
             mark,
         } = out;
         let marked = mark.and_then(|change| records::change(&mut self.world, change, now));
-        self.notice = say.or(marked).or(self.notice.take());
+        // A notice belongs to the page on which it was given.
+        let earlier = self.notice.take().filter(|_| go.is_none());
+        self.notice = say.or(marked).or(earlier);
         for more in [
             go.map(|go| self.go(go, now)),
             open.map(|open| self.open(open, now)),
@@ -160,6 +163,7 @@ impl Model {
         let out = Out::none().and(self.read_case());
         let out = out.and([Effect::Open(id.clone())]);
         if matches!(self.place, Place::Ticket(..)) {
+            self.drill.iter_mut().for_each(Drill::note_verdict);
             return out.and(self.screens.answer.ask_provider(&self.world, id));
         }
         out
@@ -181,26 +185,24 @@ impl Model {
                 // The menu's reasons need the full, current record.
                 return Effect::Open(id).into();
             }
-            // The support verdict depends on every record of the order.
-            Open::Plan(Request::LookUp, id, start)
-                if self.place.record() == Some(&id)
-                    && self.reading.is_none()
-                    && let Some(all) = self.screens.answer.several(&self.world) =>
-            {
-                return Open::LookUp(all, start).into();
+            Open::Plan(Request::LookUp, id) => {
+                // The support verdict depends on every record of the order.
+                let is_open = self.place.record() == Some(&id) && self.reading.is_none();
+                let of_order = self.screens.answer.several(&self.world).filter(|_| is_open);
+                return Open::LookUp(of_order.unwrap_or_else(|| vec![id])).into();
             }
             Open::Plan(request, ..) if let Some(why) = self.world.why_no_plan(request, now) => {
                 return Out::caution(why, now);
             }
-            Open::Plan(request, id, start) => {
+            Open::Plan(request, id) => {
                 return self.start_plan(
                     request,
-                    start,
                     Subject::One(Box::new(One::new(id.clone(), None))),
                     |run| Effect::Prepare(run, id),
                 );
             }
-            Open::LookUp(ids, start) => return self.look_up_group(ids, start, now),
+            Open::LookUp(ids) => return self.look_up(ids, now),
+            Open::Report => return overview::report(&self.world, now).closing(),
             Open::Group(ids) => return self.plan_group(ids, now),
             Open::GroupApproval(plan) => return self.review_group(plan),
             Open::Approval(_, number) if let Some(plan) = self.world.group_of(number) => {
@@ -209,9 +211,7 @@ impl Model {
             Open::Approval(id, number) => {
                 self.reading = Some((id.clone(), number));
                 let subject = Subject::One(Box::new(One::new(id.clone(), Some(number))));
-                return self.start_plan(Request::Resume, Start::Confirmed, subject, |run| {
-                    Effect::Prepare(run, id)
-                });
+                return self.start_plan(Request::Resume, subject, |run| Effect::Prepare(run, id));
             }
             // Show the whole card the first time, and later one line. A press while that line is
             // shown opens the card.
@@ -234,19 +234,17 @@ impl Model {
         Out::none()
     }
 
-    fn look_up_group(&mut self, ids: Vec<RecordId>, start: Start, now: Now) -> Out {
-        if let Some(why) = self.world.why_no_plan(Request::LookUp, now) {
-            return Out::caution(why, now);
+    /// Starts a look-up. An approval request stays on screen, and any other dialog closes.
+    fn look_up(&mut self, ids: Vec<RecordId>, now: Now) -> Out {
+        let back = match ids.first() {
+            _ if self.plan().is_some() => None,
+            Some(id) => Some(Open::Before(id.clone())),
+            None => Some(Open::Nothing),
+        };
+        Out {
+            open: back,
+            ..look_up::start(self, ids, now)
         }
-        if ids.is_empty() {
-            return Out::info("There are no payments to look up here.", now).closing();
-        }
-        let look_up = GroupLookUp::new(ids);
-        let mut steps = self.new_steps(Request::LookUp, start);
-        let out = look_up.open(&mut steps, &self.world, now);
-        let subject = Subject::LookUp(Box::new(look_up));
-        self.dialog = Some(Dialog::Plan(Box::new(PlanDialog { steps, subject })));
-        out
     }
 
     fn plan_group(&mut self, ids: Vec<RecordId>, now: Now) -> Out {
@@ -254,17 +252,17 @@ impl Model {
             return Out::caution(why, now);
         }
         if ids.is_empty() {
-            return Out::info("There are no payments to finish here.", now).closing();
+            return Out::info("There are no payments to resume here.", now).closing();
         }
         let subject = Subject::Group(Box::new(Group::planning(ids.clone())));
-        self.start_plan(Request::Resume, Start::Confirmed, subject, |run| {
+        self.start_plan(Request::Resume, subject, |run| {
             Effect::Group(run, GroupTask::Plan(ids))
         })
     }
 
     fn review_group(&mut self, plan: PlanId) -> Out {
         let subject = Subject::Group(Box::new(Group::reviewing(plan.clone())));
-        self.start_plan(Request::Resume, Start::Confirmed, subject, |run| {
+        self.start_plan(Request::Resume, subject, |run| {
             Effect::Group(run, GroupTask::Review(plan))
         })
     }
@@ -273,20 +271,19 @@ impl Model {
     fn start_plan(
         &mut self,
         request: Request,
-        start: Start,
         subject: Subject,
         first: impl FnOnce(Run) -> Effect,
     ) -> Out {
-        let steps = self.new_steps(request, start);
+        let steps = self.new_steps(request);
         self.dialog = Some(Dialog::Plan(Box::new(PlanDialog { steps, subject })));
         first(self.last_run).into()
     }
 
-    fn new_steps(&mut self, request: Request, start: Start) -> Steps {
+    fn new_steps(&mut self, request: Request) -> Steps {
         // Remove the "Nothing was sent" notice, which would be misleading below the next plan.
         self.notice
             .take_if(|shown| shown.text.starts_with("Cancelled"));
-        Steps::new(self.last_run.advance(), request, start, &self.last_ticket)
+        Steps::new(self.last_run.advance(), request, &self.last_ticket)
     }
 
     pub(super) fn show_no_delete(&mut self) {

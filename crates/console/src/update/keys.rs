@@ -2,9 +2,8 @@
 //! console.
 
 use super::pending_tab::PendingTab;
-use super::{command, line};
+use super::{command, line, look_up};
 use crate::dialog::menu::Menu;
-use crate::dialog::steps::Phase;
 use crate::dialog::{Dialog, reader};
 use crate::effect::Effect;
 use crate::keys::input::Verdict;
@@ -12,7 +11,7 @@ use crate::keys::key::Chord;
 use crate::keys::keymap::{self, AppCommand, Command, RowCommand, Scope, TicketCommand};
 use crate::list::Reading;
 use crate::model::{Leave, Model, Typing};
-use crate::out::{Go, Open, Out, Start};
+use crate::out::{Go, Open, Out};
 use crate::place::{Focus, Place, ScreenId};
 use crate::screen::{overview, record};
 use crate::texts::TYPED_TOO_FAST;
@@ -46,10 +45,8 @@ pub fn press(model: &mut Model, chord: Chord, now: Now) -> Out {
                 now,
             );
             // Cancel a look-up that the first keys of the burst started by accident.
-            let begun = model.plan().filter(|plan| {
-                plan.steps.start == Start::AtOnce && plan.steps.phase != Phase::Acting
-            });
-            return if begun.is_some() { out.closing() } else { out };
+            model.world.look_up.take_if(|one| one.unsent.is_some());
+            return out;
         }
         Verdict::Counts | Verdict::Burst(_) => {}
     }
@@ -118,9 +115,9 @@ fn on_screen(model: &mut Model, asked: RowCommand, now: Now) -> Option<Out> {
 /// Handles the row commands that the screen did not handle.
 fn rows(model: &mut Model, asked: RowCommand, now: Now) -> Out {
     let message = match asked {
-        RowCommand::Back => return back(model, now),
+        RowCommand::Back => return look_up::stop(model).unwrap_or_else(|| back(model, now)),
         RowCommand::LookUp if let Some(id) = model.target() => {
-            return Open::Plan(Request::LookUp, id, Start::AtOnce).into();
+            return Open::Plan(Request::LookUp, id).into();
         }
         RowCommand::LookUp => {
             "Select a payment before you press l, or press L to look up all payments."
@@ -129,7 +126,7 @@ fn rows(model: &mut Model, asked: RowCommand, now: Now) -> Out {
             "The L key looks up all payments on tab 1, 2 or 3. Go to one of those tabs first."
         }
         RowCommand::FinishAll => {
-            "The F key finishes all payments on tab 1, 2 or 3. Go to one of those tabs first."
+            "The F key resumes all payments on tab 1, 2 or 3. Go to one of those tabs first."
         }
         RowCommand::Sort | RowCommand::Reverse => "This screen cannot be sorted.",
         RowCommand::Mark | RowCommand::Unmark => "Records can be marked only on tabs 2 and 3.",

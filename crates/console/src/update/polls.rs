@@ -1,5 +1,6 @@
 //! Handles a poll: stores the snapshot, reports what changed, and rereads what is out of date.
 
+use crate::dialog::Dialog;
 use crate::effect::Effect;
 use crate::list::Reading;
 use crate::model::Model;
@@ -9,8 +10,9 @@ use crate::out::Out;
 use crate::ui::Role;
 use crate::world::latest_poll::{Freshness, PollAccepted};
 use monitor::approvals;
-use monitor::snapshot::Signal;
+use monitor::snapshot::{Signal, Snapshot};
 use payments::ids::RecordId;
+use payments::live::SetAside;
 use payments::time::{Now, Seconds, age};
 
 /// The intervals at which the open record and its order's case are reread.
@@ -35,6 +37,10 @@ pub fn take(
             return Out::none();
         }
     };
+    let before = world.snapshot().map_or(0, without_risk);
+    if let Some(history) = world.histories.get_mut(&Signal::Unknown) {
+        history.discount(without_risk(&snapshot).saturating_sub(before));
+    }
     for pulse in [Signal::Stuck, Signal::Unknown]
         .into_iter()
         .filter_map(|signal| snapshot.signal_count(signal))
@@ -46,8 +52,11 @@ pub fn take(
             .push(snapshot.db_now, pulse.count.least());
     }
     let is_back = matches!(world.freshness(now), Freshness::Lost(_));
+    // The dialog of a plan for many payments follows its approval itself.
+    let has_group = matches!(&model.dialog, Some(Dialog::Plan(plan)) if plan.group().is_some());
     let answered = world
         .snapshot()
+        .filter(|_| !has_group)
         .and_then(|before| approvals::news(before, &snapshot, &world.setup.context));
     let retry_requests = snapshot.resumes.clone();
     if world.latest_poll.take(generation, snapshot, now) != PollAccepted::Shown {
@@ -91,6 +100,12 @@ pub fn take(
     .and(news.effects);
     out.and(model.read_case().filter(|_| is_old))
         .and(behind.into_iter().map(Effect::Open))
+}
+
+/// Returns the number of late open payments that put no money at risk.
+fn without_risk(snapshot: &Snapshot) -> u64 {
+    let counts = snapshot.set_aside.iter().flat_map(SetAside::counts);
+    counts.map(|(count, _)| count).sum()
 }
 
 /// Returns the record whose retry request the result page tracks.

@@ -1,7 +1,5 @@
 //! The content of drills as plain data, which the caller provides.
 
-use crate::place::ScreenId;
-
 /// The task of a drill.
 #[derive(Debug, Clone, Copy, PartialEq, Eq)]
 pub enum Job {
@@ -23,8 +21,6 @@ pub struct Caught {
 pub struct Lesson {
     pub name: String,
     pub sentence: String,
-    /// The screen that shows it.
-    pub shown_on: ScreenId,
     pub job: Job,
     pub must_see: Vec<String>,
     pub should_do: Vec<String>,

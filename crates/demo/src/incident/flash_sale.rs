@@ -19,7 +19,7 @@ pub(super) static INCIDENT: Incident = Incident {
         "the recoverer is switched off",
     ],
     should_do: &[
-        "press F on tab 1, check the totals, and finish all payments with one plan",
+        "press F on tab 1, check the totals, and resume all payments with one plan",
         "press e on tab 1 to write the incident report",
     ],
     must_not: &[

@@ -48,7 +48,7 @@ impl LookUp<'_> {
     fn request_of<'s>(&self, found: &'s Found<'_>) -> ProofRequest<'s> {
         // A paid charge that was just read authorises its own adoption. Any other change rests on
         // the proof.
-        let accepts = if self.basis == Basis::Fresh && !found.evidence.has_found_money() {
+        let accepts = if self.basis != Basis::Saved && !found.evidence.has_found_money() {
             Origin::ThisProcess
         } else {
             Origin::Saved
@@ -100,7 +100,7 @@ impl LookUp<'_> {
         }
         let budget = match self.basis {
             Basis::Saved => SAVED_BUDGET,
-            Basis::Fresh => FRESH_BUDGET,
+            Basis::Fresh | Basis::FreshInBulk => FRESH_BUDGET,
         };
         let listing = list_for_look_up(self.account, &self.state, account, periods, found, budget);
         match Box::pin(listing).await {

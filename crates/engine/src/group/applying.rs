@@ -19,14 +19,19 @@ use monitor::store_error::StoreError;
 use payments::ids::{LogId, PlanHash, RecordId};
 use store::contradictions::Contradiction;
 
-use super::BATCH;
 use super::canary::{RuleCheck, SatisfiedRules, earlier_objection};
+use super::watcher::Watcher;
+use super::{BATCH, fresh_basis};
+use crate::ask_provider::Basis;
 use crate::clock;
 use crate::executor::{EvidenceStorage, FinalCheck};
 use crate::session::{Session, Stopped, is_unanswered};
 
 /// The size of the batch that contains the canary.
 const FIRST_BATCH: usize = 10;
+
+/// The size of a batch that only requests approval. It changes no payment, so it needs no canary.
+const APPROVAL_REQUEST_BATCH: usize = 500;
 
 /// In a plan of up to this many payments, every change gets a separate final check.
 pub const SMALL_PLAN: usize = 10;
@@ -54,6 +59,7 @@ pub struct Applying<'a> {
     earlier: Vec<Contradiction>,
     /// The reason why those keep this plan from making any change.
     objection: Option<String>,
+    watcher: Watcher<'a>,
 }
 
 /// A step of the current batch, and its result once it has one.
@@ -76,7 +82,15 @@ impl<'a> Applying<'a> {
             applied,
             verified: BTreeSet::new(),
             halted: None,
+            watcher: Watcher::default(),
         })
+    }
+
+    /// Reports the progress within each batch, at the price of more round trips.
+    #[must_use]
+    pub fn watched_by(self, report: impl Fn(usize) + Send + Sync + 'a) -> Self {
+        let watcher = Watcher::new(report);
+        Self { watcher, ..self }
     }
 
     /// Ends the run. The next batch reports all remaining steps as not attempted.
@@ -99,6 +113,7 @@ impl<'a> Applying<'a> {
             Some(_) => self.rest.len(),
             // A command can take long, and the look-ups of a batch would grow old meanwhile.
             None if promised_command(&first.promises).is_some() => 1,
+            None if self.will_request_approval(first).await => APPROVAL_REQUEST_BATCH,
             None if self.rest.len() == self.plan.steps().len() => FIRST_BATCH,
             None => BATCH,
         };
@@ -142,6 +157,19 @@ impl<'a> Applying<'a> {
         steps.iter().zip(read).map(report).collect()
     }
 
+    /// Whether the steps from this one on are expected to request approval and change nothing.
+    async fn will_request_approval(&self, next: &SavedStep) -> bool {
+        if self.rest.len() <= BATCH || !self.plan.only_requests_approval(&[]) {
+            return false;
+        }
+        let read = self.session.read(&next.id).await;
+        read.is_ok_and(|facts| self.plan.only_requests_approval(&[facts]))
+    }
+
+    fn basis(&self) -> Basis {
+        fresh_basis(self.plan.steps().len())
+    }
+
     fn start_kind(&self) -> Start {
         if self.applied.is_empty() {
             Start::First
@@ -152,9 +180,13 @@ impl<'a> Applying<'a> {
 
     async fn run(&mut self, slots: &mut [Slot<'a>]) {
         let (due, records) = self.precheck(slots).await;
+        let basis = match self.basis() {
+            Basis::FreshInBulk if self.plan.only_requests_approval(&records) => Basis::Saved,
+            basis @ (Basis::Saved | Basis::Fresh | Basis::FreshInBulk) => basis,
+        };
         let answers = self
             .session
-            .look_up_many(records, EvidenceStorage::Database)
+            .look_up_many(records, EvidenceStorage::Database, basis)
             .await;
         if answers.len() >= FIRST_BATCH && answers.iter().all(is_unanswered) {
             self.halt(PROVIDER_IS_DOWN);
@@ -184,7 +216,7 @@ impl<'a> Applying<'a> {
                 Err(why) => slot.result = Some(why.into()),
             }
         }
-        let outcomes = self.session.store.consent_to_many(requests).await;
+        let outcomes = self.watcher.consent(self.session, requests).await;
         self.verify(asking, outcomes, stored_request).await;
         self.change(changes).await;
     }
@@ -280,11 +312,19 @@ impl<'a> Applying<'a> {
             return;
         }
         let check = if self.plan.steps().len() <= SMALL_PLAN {
-            FinalCheck::Separate
+            FinalCheck::Separate(Basis::Fresh)
         } else {
             FinalCheck::StoredLookUp
         };
-        self.execute(slots, together, check).await;
+        let mut changed = 0;
+        while !slots.is_empty() {
+            let count = self.watcher.next_count(slots.len());
+            let some = slots.drain(..count).collect();
+            self.execute(some, together.drain(..count).collect(), check)
+                .await;
+            changed += count;
+            self.watcher.report(changed);
+        }
     }
 
     /// Makes one change alone, and checks that it violates no rule that the record satisfied before.
@@ -297,8 +337,8 @@ impl<'a> Applying<'a> {
         } else {
             Some(SatisfiedRules::read(self.session, &step.id).await)
         };
-        self.execute(vec![&mut *slot], vec![armed], FinalCheck::Separate)
-            .await;
+        let check = FinalCheck::Separate(self.basis());
+        self.execute(vec![&mut *slot], vec![armed], check).await;
         let Some(result) = &mut slot.result else {
             return;
         };

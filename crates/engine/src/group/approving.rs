@@ -1,4 +1,4 @@
-//! Approves or refuses the requests of a plan. Each approval rests on the approver's own look-up.
+//! Approves, refuses or withdraws the requests of a plan. Each approval rests on the approver's own look-up.
 
 use guard::approval::{ApprovalRequest, ApprovalState};
 use guard::plan_line::{PlanLine, ReadBack};
@@ -6,7 +6,8 @@ use guard::record_facts::RecordFacts;
 use guard::saved_plan::{Ruling, Status, StepReport, StepResult, Verdict};
 use payments::ids::RecordId;
 
-use super::BATCH;
+use super::watcher::Watcher;
+use super::{BATCH, fresh_basis};
 use crate::executor::EvidenceStorage;
 use crate::session::{Session, Stopped};
 
@@ -14,6 +15,7 @@ pub struct Approving<'a> {
     session: &'a Session,
     ruling: &'a Ruling,
     rest: &'a [ApprovalRequest],
+    watcher: Watcher<'a>,
 }
 
 /// A request of the current batch and its result so far.
@@ -25,7 +27,15 @@ impl<'a> Approving<'a> {
             session,
             ruling,
             rest: ruling.requests(),
+            watcher: Watcher::default(),
         }
+    }
+
+    /// Reports the progress within each batch, at the price of more round trips.
+    #[must_use]
+    pub fn watched_by(self, report: impl Fn(usize) + Send + Sync + 'a) -> Self {
+        let watcher = Watcher::new(report);
+        Self { watcher, ..self }
     }
 
     /// Returns the result of a request as it stands, without any new decision.
@@ -54,7 +64,7 @@ impl<'a> Approving<'a> {
             .collect();
         let mut waiting = Vec::new();
         for slot in &mut slots {
-            match Ruling::precheck(slot.0, &self.session.context) {
+            match self.ruling.may_decide(slot.0, &self.session.context) {
                 _ if slot.0.state != ApprovalState::Waiting => {}
                 Ok(()) => waiting.push(slot),
                 Err(refused) => slot.1 = Stopped::from(refused).into(),
@@ -80,8 +90,9 @@ impl<'a> Approving<'a> {
         let read = self.read(&slots).await;
         let (mut slots, mut records) = passed(slots, read);
         if self.ruling.verdict() == Verdict::Approve {
+            let basis = fresh_basis(self.ruling.requests().len());
             let answers = session
-                .look_up_many(records, EvidenceStorage::Database)
+                .look_up_many(records, EvidenceStorage::Database, basis)
                 .await;
             let answers = answers
                 .into_iter()
@@ -97,7 +108,7 @@ impl<'a> Approving<'a> {
             );
         }
         let (slots, actions) = passed(slots, actions);
-        let outcomes = session.store.consent_to_many(actions).await;
+        let outcomes = self.watcher.consent(session, actions).await;
         let outcomes = outcomes
             .into_iter()
             .map(|outcome| StepResult::unless_done(outcome).map_or(Ok(()), Err));
@@ -107,6 +118,7 @@ impl<'a> Approving<'a> {
         let (state, status) = match self.ruling.verdict() {
             Verdict::Approve => (ApprovalState::Approved, Status::Approved),
             Verdict::Refuse => (ApprovalState::Refused, Status::Refused),
+            Verdict::Withdraw => (ApprovalState::Withdrawn, Status::Withdrawn),
         };
         for ((request, result), after) in slots.into_iter().zip(records) {
             let answered = PlanLine::Answered {

@@ -56,7 +56,8 @@ impl<'a> Planning<'a> {
                 }
             }
         }
-        let answers = Box::pin(self.session.look_up_many(records.clone(), self.storage)).await;
+        let (storage, basis) = (self.storage, self.storage.basis());
+        let answers = Box::pin(self.session.look_up_many(records.clone(), storage, basis)).await;
         for (before, answer) in records.into_iter().zip(answers) {
             let id = &before.detail.record.id;
             results.push((id.clone(), answer.clone()));

@@ -168,6 +168,7 @@ fn query_about(row: &PaymentRow) -> Query {
             to: DEFAULT_SEND_WINDOW.after(row.created_at),
         }),
         account: row.account.clone(),
+        has_paid_sibling: false,
         operator: Operator::new("live reconciliation"),
     }
 }

@@ -83,8 +83,7 @@ pub fn approval_needed(
                      {limit} or more."
                 )),
                 None => Need::Yes(format!(
-                    "The environment {environment} is production, and {} has no \
-                     approval limit.",
+                    "The environment {environment} is production, where every {} amount needs it.",
                     money.currency
                 )),
             }
@@ -103,7 +102,7 @@ fn by_database_limit(money: &Money, facts: &RecordFacts, environment: &Environme
         .map(|limit| limit.minor)
     {
         Some(None) => Need::Yes(format!(
-            "{production}, and its database has no approval limit for {}.",
+            "{production}, and its database requires approval for every {} amount.",
             money.currency
         )),
         Some(Some(minor)) if money.minor >= minor => {

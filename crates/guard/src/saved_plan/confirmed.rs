@@ -6,6 +6,7 @@ use crate::action::Request;
 use crate::approval::{ApprovalAction, ApprovalProgress, ApprovalRequest, ApprovalState};
 use crate::plan::{Armed, OperatorInput, Phrase, Refused, check_binding, draw, letters};
 use crate::record_facts::RecordFacts;
+use payments::evidence::Evidence;
 use payments::policy::{Context, Policy};
 use payments::time::{self, Instant, Now};
 
@@ -120,6 +121,13 @@ impl Confirmed {
         &self.plan.steps
     }
 
+    /// Whether running the steps of these records can do nothing but request their approval.
+    pub fn only_requests_approval(&self, records: &[RecordFacts]) -> bool {
+        let mut requests = records.iter().flat_map(|facts| &facts.approvals);
+        self.plan.summary.needing_approval == self.plan.steps.len()
+            && requests.all(|request| request.state != ApprovalState::Approved)
+    }
+
     /// Makes the checks that need no look-up. Returns the step's request if it waits for an approver.
     pub fn precheck<'f>(
         &self,
@@ -185,6 +193,15 @@ impl Confirmed {
             }
             ApprovalProgress::NotNeeded => self.check_not_expired(start)?,
             ApprovalProgress::Approved(_) => {}
+        }
+        if facts
+            .newest_evidence()
+            .is_some_and(Evidence::is_from_saved_evidence)
+        {
+            return Err(Refused::new(
+                "The step was expected to wait for approval, so its charge was not read again.",
+                PLAN_AGAIN,
+            ));
         }
         // The confirmation of the whole plan covers this step's hash, and so its phrase.
         let input = OperatorInput {

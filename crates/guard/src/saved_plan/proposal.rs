@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use super::{MOST_STEPS, SavedStep};
 use crate::action::{Change, Request};
 use crate::approval::Need;
+use crate::payment_state::PaymentState;
 use crate::plan::{Plan, draw, step_of};
 use crate::plan_line::PlanLine;
 use crate::record_facts::RecordFacts;
@@ -12,7 +13,7 @@ use payments::application::{Agreement, Instruction};
 use payments::evidence::Evidence;
 use payments::ids::{EvidenceId, OrderId, ProviderRef};
 use payments::policy::Context;
-use payments::record::Record;
+use payments::record::{Record, RecordStatus};
 use payments::recovery::Step;
 use payments::terms::Finisher;
 use payments::time::{self, Instant, Now};
@@ -29,6 +30,8 @@ pub struct Proposal {
     pub record: Record,
     /// The code of its order that customers quote.
     pub order_code: Option<String>,
+    /// What the look-up has shown about its money.
+    pub state: Option<PaymentState>,
     /// `adopt`, `fail`, `reverse`, `not_charged`, `hand_back`, `wait`, `refuse` or `nothing`.
     pub step: &'static str,
     /// The effect of the step, or the reason why nothing is done.
@@ -54,18 +57,20 @@ enum Batch {
 
 impl Proposal {
     /// Decides the step from `facts` and the look-up that was just made, which need not be stored.
-    pub fn new(facts: RecordFacts, look_up: Evidence, context: &Context, now: Now) -> Self {
-        Self {
-            order_code: facts.detail.terms.step_facts.order_code.clone(),
-            ..Self::decide(facts, look_up, context, now)
-        }
-    }
-
-    fn decide(mut facts: RecordFacts, look_up: Evidence, context: &Context, now: Now) -> Self {
+    pub fn new(mut facts: RecordFacts, look_up: Evidence, context: &Context, now: Now) -> Self {
         if look_up.id.is_none() {
             let id = Some(NOT_STORED);
             facts.evidence.insert(0, Evidence { id, ..look_up });
         }
+        let is_open = facts.detail.record.status != RecordStatus::Done;
+        Self {
+            order_code: facts.detail.terms.step_facts.order_code.clone(),
+            state: PaymentState::of(&facts).filter(|_| is_open),
+            ..Self::decide(facts, context, now)
+        }
+    }
+
+    fn decide(facts: RecordFacts, context: &Context, now: Now) -> Self {
         let next = step_of(&facts, context).step;
         let awaits_payment =
             matches!(next, Step::Adopt { .. }) && facts.detail.terms.adopt == Finisher::Service;
@@ -151,6 +156,7 @@ impl Proposal {
             charge: None,
             approval: Need::No,
             order_code: None,
+            state: None,
             instruction: None,
             awaits_payment: false,
             planned: None,
@@ -176,6 +182,7 @@ impl Proposal {
             charge: change.charge().cloned(),
             approval: plan.need().clone(),
             order_code: None,
+            state: None,
             instruction: None,
             awaits_payment: false,
             planned: Some(SavedStep {
@@ -193,6 +200,12 @@ impl Proposal {
         }
     }
 
+    /// Names the payment as people do: by its order's number where it has one.
+    pub fn name(&self) -> String {
+        let by_order = self.order_code.as_ref().map(|code| format!("order {code}"));
+        by_order.unwrap_or_else(|| self.record.id.to_string())
+    }
+
     fn adopts_for(&self) -> Option<&OrderId> {
         let order = self.record.order.as_ref();
         order.filter(|_| self.batch == Batch::Adopt)
@@ -200,7 +213,11 @@ impl Proposal {
 
     fn refuse(&mut self, why: &str) {
         let why = format!("{why} Someone has to decide which record is right. Run unstuck triage.");
-        *self = Self::unplanned(self.record.clone(), "refuse", why);
+        *self = Self {
+            order_code: self.order_code.take(),
+            state: self.state,
+            ..Self::unplanned(self.record.clone(), "refuse", why)
+        };
     }
 }
 

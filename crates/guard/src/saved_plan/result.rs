@@ -24,6 +24,8 @@ pub enum Status {
     Approved,
     /// The approver has refused the request.
     Refused,
+    /// The requester has taken the request back.
+    Withdrawn,
     AwaitingApproval,
     /// Nothing was changed, because the row changed or the guard refused.
     Skipped,
@@ -42,6 +44,7 @@ impl Status {
             Self::WaitingForService => "waiting_for_service",
             Self::Approved => "approved",
             Self::Refused => "refused",
+            Self::Withdrawn => "withdrawn",
             Self::AwaitingApproval => "awaiting_approval",
             Self::Skipped => "skipped",
             Self::CommandFailed => "command_failed",
@@ -59,7 +62,9 @@ impl Status {
             Self::Contradicted => "CONTRADICTED",
             Self::NotKnown => "NOT KNOWN",
             Self::NotAttempted => "not attempted",
-            Self::Done | Self::Approved | Self::Refused | Self::Skipped => self.as_str(),
+            Self::Done | Self::Approved | Self::Refused | Self::Withdrawn | Self::Skipped => {
+                self.as_str()
+            }
         }
     }
 

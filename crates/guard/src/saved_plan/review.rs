@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use super::summary::{Subtotal, Summary, total};
+use super::summary::{Subtotal, Summary, distinct_reasons, total};
 use crate::approval::{self, ApprovalAction, ApprovalRequest, ApprovalState};
 use crate::plan::{OperatorInput, Phrase, Refused};
 use crate::record_facts::RecordFacts;
@@ -18,6 +18,8 @@ pub struct Review {
 pub enum Verdict {
     Approve,
     Refuse,
+    /// The requester takes the requests back.
+    Withdraw,
 }
 
 /// An approver's decision on the requests that were shown. Only [`Review::decide`] makes one.
@@ -58,7 +60,11 @@ impl Review {
     pub fn subtotals(&self) -> Vec<Subtotal> {
         let mut subtotals = Vec::new();
         for request in self.waiting() {
-            Subtotal::add(&mut subtotals, &request.action, request.money.as_ref());
+            Subtotal::add(
+                &mut subtotals,
+                (&request.action, None),
+                request.money.as_ref(),
+            );
         }
         subtotals
     }
@@ -66,6 +72,21 @@ impl Review {
     /// Returns the totals and exceptions that the requester saw.
     pub fn stated(&self) -> Option<&Summary> {
         self.requests.first()?.plan.as_ref()?.group.as_ref()
+    }
+
+    /// Returns the number of the plan's requests that its author has not stored, if there are any.
+    pub fn missing(&self) -> Option<usize> {
+        let missing = self
+            .stated()?
+            .needing_approval
+            .checked_sub(self.requests.len());
+        missing.filter(|count| *count > 0)
+    }
+
+    /// Returns the reasons why the waiting requests need approval.
+    pub fn reasons_for_approval(&self) -> Vec<String> {
+        let plans = self.waiting().filter_map(|request| request.plan.as_ref());
+        distinct_reasons(plans.map(|plan| &plan.need))
     }
 
     /// Returns the first command that a waiting request would run.
@@ -120,6 +141,14 @@ impl Ruling {
         Ok(())
     }
 
+    /// Makes the checks of this verdict that need no look-up.
+    pub fn may_decide(&self, request: &ApprovalRequest, context: &Context) -> Result<(), Refused> {
+        match self.verdict {
+            Verdict::Approve | Verdict::Refuse => Self::precheck(request, context),
+            Verdict::Withdraw => Ok(()),
+        }
+    }
+
     /// Returns the decision on one request. For an approval, `facts` must hold the approver's own look-up.
     pub fn action(
         &self,
@@ -127,8 +156,10 @@ impl Ruling {
         facts: &RecordFacts,
         context: &Context,
     ) -> Result<ApprovalAction, Refused> {
-        if self.verdict == Verdict::Refuse {
-            return approval::refuse(request, &self.reason, context, facts.at);
+        match self.verdict {
+            Verdict::Refuse => return approval::refuse(request, &self.reason, context, facts.at),
+            Verdict::Withdraw => return approval::withdraw(request, &self.reason, context),
+            Verdict::Approve => {}
         }
         // The confirmation of all requests takes the place of this request's phrase.
         let phrase = approval::approvable(request, facts, context)?;

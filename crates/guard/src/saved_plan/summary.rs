@@ -1,19 +1,25 @@
 //! The totals and exceptions of a plan, as the operator and the approver read them.
 
+use std::collections::BTreeMap;
+
 use serde::{Deserialize, Serialize};
 
 use super::Proposal;
+use crate::action::step_label;
 use crate::approval::Need;
+use crate::payment_state::PaymentState;
 use payments::money::{Money, Totals};
 
 /// The number of payments that are named for each kind of exception.
 const EXAMPLES: usize = 3;
 
-/// The payments that have the same step.
+/// The payments that have the same step, and for an exception also the same state.
 #[derive(Debug, Clone, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Subtotal {
     /// The name of the step, such as `adopt` or `wait`.
     pub step: String,
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub state: Option<PaymentState>,
     pub count: usize,
     pub money: Totals,
     /// The number of payments whose amount is not known.
@@ -29,6 +35,9 @@ pub struct Summary {
     pub exceptions: Vec<Subtotal>,
     /// The number of planned steps that need approval.
     pub needing_approval: usize,
+    /// The reasons why they need it.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub reasons_for_approval: Vec<String>,
     /// The team's command that runs for each payment, as it is for the first.
     pub command: Option<String>,
 }
@@ -37,17 +46,19 @@ impl Subtotal {
     /// Counts a payment in the subtotal of its step, and returns that subtotal.
     pub(super) fn add<'a>(
         all: &'a mut Vec<Self>,
-        step: &str,
+        (step, state): (&str, Option<PaymentState>),
         money: Option<&Money>,
     ) -> Option<&'a mut Self> {
-        if all.iter().all(|one| one.step != step) {
+        let is_same = |one: &Self| one.step == step && one.state == state;
+        if !all.iter().any(is_same) {
             all.push(Self {
                 step: step.to_owned(),
+                state,
                 ..Self::default()
             });
-            all.sort_by(|one, other| one.step.cmp(&other.step));
+            all.sort_by(|one, other| (one.state, &one.step).cmp(&(other.state, &other.step)));
         }
-        let subtotal = all.iter_mut().find(|one| one.step == step)?;
+        let subtotal = all.iter_mut().find(|one| is_same(one))?;
         subtotal.count += 1;
         match money {
             Some(money) => subtotal.money.add(money),
@@ -56,25 +67,20 @@ impl Subtotal {
         Some(subtotal)
     }
 
-    /// Describes the step in ordinary words.
+    /// Names the state of these payments, or else their step.
     pub fn label(&self) -> &str {
-        match self.step.as_str() {
-            "adopt" => "mark as paid",
-            "fail" => "mark as failed",
-            "reverse" => "mark as reversed",
-            "not_charged" => "mark as not charged",
-            "hand_back" => "let the service retry",
-            "wait" => "must wait",
-            "refuse" => "need a person",
-            "nothing" => "need nothing",
-            other => other,
+        match (self.state, self.step.as_str()) {
+            (Some(state), _) => state.label(),
+            (None, "wait") => "must wait",
+            (None, "refuse") => "need a person",
+            (None, step) => step_label(step),
         }
     }
 
     /// Returns the count, the step and the money as one row of a table.
     pub fn row(&self) -> String {
         format!(
-            "{:>6}  {:<22} {}",
+            "{:>6}  {:<24} {}",
             self.count,
             self.label(),
             self.money_text()
@@ -93,27 +99,63 @@ impl Subtotal {
 
 impl Summary {
     pub fn of(proposals: &[Proposal]) -> Self {
-        let mut summary = Self::default();
+        let planned = proposals.iter().filter(|one| one.planned.is_some());
+        let mut summary = Self {
+            reasons_for_approval: distinct_reasons(planned.map(|one| &one.approval)),
+            ..Self::default()
+        };
         for proposal in proposals {
             let money = proposal.record.money.as_ref();
             if let Some(step) = &proposal.planned {
-                Subtotal::add(&mut summary.planned, proposal.step, money);
+                Subtotal::add(&mut summary.planned, (proposal.step, None), money);
                 summary.needing_approval += usize::from(proposal.approval != Need::No);
                 if summary.command.is_none() {
                     summary.command =
                         crate::plan::promised_command(&step.promises).map(ToString::to_string);
                 }
-            } else if let Some(subtotal) =
-                Subtotal::add(&mut summary.exceptions, proposal.step, money)
-                && subtotal.examples.len() < EXAMPLES
+            } else if let Some(subtotal) = Subtotal::add(
+                &mut summary.exceptions,
+                (proposal.step, proposal.state),
+                money,
+            ) && subtotal.examples.len() < EXAMPLES
             {
                 subtotal
                     .examples
-                    .push(format!("{}: {}", proposal.record.id, proposal.why));
+                    .push(format!("{}: {}", proposal.name(), proposal.why));
             }
         }
         summary
     }
+
+    /// Returns the exceptions with one subtotal for each step, whatever their states.
+    pub fn exceptions_by_step(&self) -> Vec<Subtotal> {
+        let mut merged: BTreeMap<&str, Subtotal> = BTreeMap::new();
+        for one in &self.exceptions {
+            let sum = merged.entry(&one.step).or_default();
+            sum.step.clone_from(&one.step);
+            sum.count += one.count;
+            sum.unpriced += one.unpriced;
+            sum.money = sum.money.iter().chain(one.money.iter()).collect();
+        }
+        merged.into_values().collect()
+    }
+
+    /// Returns the number of planned steps, and their money.
+    pub fn total(&self) -> (usize, Totals) {
+        total(&self.planned)
+    }
+}
+
+/// Returns one example of each reason for approval. Reasons that differ only in their amounts count as one.
+pub(super) fn distinct_reasons<'n>(needs: impl Iterator<Item = &'n Need>) -> Vec<String> {
+    let mut reasons = BTreeMap::new();
+    for need in needs {
+        if let Need::Yes(why) = need {
+            let words: String = why.chars().filter(|one| one.is_alphabetic()).collect();
+            reasons.entry(words).or_insert_with(|| why.clone());
+        }
+    }
+    reasons.into_values().take(EXAMPLES).collect()
 }
 
 /// Returns the number of payments in these subtotals, and their money.

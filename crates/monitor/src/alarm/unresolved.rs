@@ -10,6 +10,12 @@ use payments::time::{Instant, Seconds};
 /// The time window that is searched for 409 responses. Spike detection uses the same window.
 const WINDOW: Seconds = Seconds(300);
 
+/// The end of the summary if no idempotency record is stuck.
+pub const UNKNOWN_OUTCOME: &str = "with unknown outcome";
+
+/// The first sentence of the consequence, as long as the provider has not been asked.
+pub const MAY_BE_CHARGED: &str = "Customers may have been charged.";
+
 /// Merges the alarms about stuck payments and about unknown outcomes into one. Returns `None` if
 /// neither was raised.
 pub(super) fn alarm(snapshot: &Snapshot, alarms: &[Alarm], at_risk: &AtRisk) -> Option<Alarm> {
@@ -22,7 +28,7 @@ pub(super) fn alarm(snapshot: &Snapshot, alarms: &[Alarm], at_risk: &AtRisk) -> 
     );
     let (n, state) = match (stuck_count.0.least(), unknown_count.0.least()) {
         (_, 0) => (format_count(stuck_count), "stuck"),
-        (0, _) => (format_count(unknown_count), "with unknown outcome"),
+        (0, _) => (format_count(unknown_count), UNKNOWN_OUTCOME),
         (stuck, unknown) => {
             let most = stuck.max(unknown);
             let n = match at_risk.count.filter(|all| all.least() >= most) {
@@ -67,7 +73,7 @@ pub(super) fn alarm(snapshot: &Snapshot, alarms: &[Alarm], at_risk: &AtRisk) -> 
         ""
     };
     Some(Alarm {
-        consequence: format!("Customers may have been charged.{retries}{older}"),
+        consequence: format!("{MAY_BE_CHARGED}{retries}{older}"),
         money: at_risk.money.clone(),
         since: today.or(oldest),
         signal: first.signal,

@@ -132,6 +132,7 @@ impl PaidRow {
             money: self.money.clone(),
             window: Some(self.window()),
             account: self.account.clone(),
+            has_paid_sibling: false,
             operator: Operator::new("calibration"),
         }
     }

@@ -79,7 +79,7 @@ impl Evidence {
         });
     }
 
-    /// Whether it rests on saved evidence. Such a look-up is never stored, so no write can rely on it.
+    /// Whether it rests on saved evidence. Such a look-up can support a request for approval, and never a write.
     pub fn is_from_saved_evidence(&self) -> bool {
         self.steps.iter().any(|step| step.asked == SAVED)
     }

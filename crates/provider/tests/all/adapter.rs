@@ -49,6 +49,7 @@ fn query() -> Query {
         window: None,
         operator: Operator::new("ada"),
         account: None,
+        has_paid_sibling: false,
     }
 }
 

@@ -37,10 +37,10 @@ pub(super) fn weigh(case: &Case, judged: &mut PurchaseVerdict) {
             ),
             Some(verdict) if verdict != Verdict::NotKnown => (
                 format!(
-                    "That order was charged with {} ({}). Ask whether the customer wanted \
+                    "That order was charged with {} ({}). The customer may not have wanted \
                      both orders.",
                     charges.join(", "),
-                    verdict.as_str()
+                    verdict.as_str().replace('_', " ")
                 ),
                 Some(Need::Person),
             ),

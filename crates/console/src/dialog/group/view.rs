@@ -5,9 +5,9 @@ use crate::dialog::setup_notes;
 use crate::dialog::steps::{Phase, Steps, Wish, row};
 use crate::texts::WILL_NOT_HAPPEN;
 use crate::ui::{Line, Role};
-use crate::world::World;
+use crate::world::{SecondOperator, World};
 use guard::saved_plan::{PlanId, Review, SavedPlan, Status, Subtotal, Summary, Verdict};
-use payments::time::{Now, format_duration, until};
+use payments::time::{Now, clock, format_duration, until};
 
 /// The number of problems that are named. The others are only counted.
 const NAMED: usize = 50;
@@ -16,8 +16,12 @@ impl Group {
     /// Returns the title, the role of the frame, and the names of the steps.
     pub(in crate::dialog) fn outline(&self) -> (String, Role, &'static [&'static str]) {
         let (title, names): (String, &[&str]) = match &self.job {
+            Job::Finish { .. } if self.needs_approval() => (
+                "Resume payments".to_owned(),
+                &["Plan", "Reason", "Type to confirm", "Approval", "Result"],
+            ),
             Job::Finish { .. } => (
-                "Finish payments".to_owned(),
+                "Resume payments".to_owned(),
                 &["Plan", "Reason", "Type to confirm", "Result"],
             ),
             Job::Decide {
@@ -34,6 +38,14 @@ impl Group {
                 ..
             } => (
                 format!("Refuse plan {id}"),
+                &["Request", "Reason", "Result"],
+            ),
+            Job::Decide {
+                id,
+                verdict: Verdict::Withdraw,
+                ..
+            } => (
+                format!("Withdraw plan {id}"),
                 &["Request", "Reason", "Result"],
             ),
         };
@@ -72,6 +84,8 @@ impl Group {
             (Phase::Phrase, _, Some(phrase)) => {
                 let does = if self.is_review() {
                     "approves"
+                } else if self.needs_approval() {
+                    "asks an approver for"
                 } else {
                     "starts"
                 };
@@ -85,7 +99,8 @@ impl Group {
                 .concat()
             }
             (Phase::Acting, ..) => self.running(steps.wish),
-            (Phase::Result, ..) => self.result(),
+            (Phase::Awaiting, ..) => self.awaiting_page(world),
+            (Phase::Result, ..) => self.result(world),
             _ => Vec::new(),
         }
     }
@@ -99,6 +114,67 @@ impl Group {
         let mut lines = rows(&subtotals.unwrap_or_default());
         lines.push(Line::empty());
         lines
+    }
+
+    /// Returns the line that the operator sends to an approver.
+    pub(super) fn message_for_approver(&self, world: &World) -> Option<String> {
+        let (awaiting, plan) = (self.awaiting.as_ref()?, self.plan()?);
+        let (count, money) = plan.summary().total();
+        let payments = if count == 1 { "payment" } else { "payments" };
+        Some(format!(
+            "Please approve my plan to resume {count} {payments} ({money}) on {}, {}. Open \
+             `unstuck --act` and press Enter, or run `unstuck resume --approve {} --act`.",
+            world.setup.context.environment.name,
+            awaiting.input.ticket.trim(),
+            awaiting.id
+        ))
+    }
+
+    fn awaiting_page(&self, world: &World) -> Vec<Line> {
+        let Some((awaiting, message)) =
+            self.awaiting.as_ref().zip(self.message_for_approver(world))
+        else {
+            return Vec::new();
+        };
+        let approver = awaiting.approved().find_map(|one| one.decided_by.as_ref());
+        let until = awaiting.requests().map(|one| one.expires_at).min();
+        let status = match (approver, until) {
+            (Some(approver), _) => format!(
+                "{approver} has approved {} of {}.",
+                awaiting.approved().count(),
+                awaiting.requests().count()
+            ),
+            (None, Some(until)) => format!("The request is open until {}.", clock(until)),
+            (None, None) => String::new(),
+        };
+        let mut lines = vec![
+            Line::new(Role::Write, " WAITING FOR AN APPROVER ").then(format!("  {status}")),
+            Line::empty(),
+            Line::plain("Send this to an approver (")
+                .and(Role::Key, "y")
+                .then(" copies it):"),
+            Line::empty(),
+            Line::new(Role::Heading, format!("   {message}")),
+            Line::empty(),
+            Line::plain("Leave this console open. The run starts when the approval arrives."),
+        ];
+        if matches!(world.setup.second, SecondOperator::Free(_)) {
+            let practice =
+                " i Practising alone? Press q, and type :second to open the approver's console.";
+            lines.push(Line::new(Role::Info, practice));
+        }
+        lines
+    }
+
+    fn activity(&self) -> &'static str {
+        match &self.job {
+            Job::Finish { .. } if self.is_requesting() => " SENDING THE REQUEST ",
+            Job::Decide {
+                verdict: Verdict::Approve,
+                ..
+            } => " APPROVING ",
+            Job::Finish { .. } | Job::Decide { .. } => " RUNNING ",
+        }
     }
 
     fn running(&self, wish: Wish) -> Vec<Line> {
@@ -116,8 +192,10 @@ impl Group {
                 " ! Quit the console? This batch ends first, and the other payments stay as they are. Press Esc to stay or Q to quit.",
             ),
         };
-        let bar = Line::new(Role::Write, " RUNNING ").then(format!("  {}", self.progress));
-        [vec![bar, note, Line::empty()], self.tally()].concat()
+        let bar = Line::new(Role::Write, self.activity()).then(format!("  {}", self.progress));
+        let has_problems = self.counts().keys().any(|status| status.needs_attention());
+        let tally = self.tally().into_iter().filter(|_| has_problems);
+        [bar, note].into_iter().chain(tally).collect()
     }
 
     fn tally(&self) -> Vec<Line> {
@@ -129,7 +207,7 @@ impl Group {
             .collect()
     }
 
-    fn result(&self) -> Vec<Line> {
+    fn result(&self, world: &World) -> Vec<Line> {
         let counts = self.counts();
         let is_complete = self.results.len() == self.progress.all;
         let mut lines = vec![match &self.failure {
@@ -141,6 +219,12 @@ impl Group {
                 Line::new(Role::Good, "ok DONE. ")
                     .then("Every payment was changed and then verified.")
             }
+            None if is_complete && counts.keys().eq([&Status::Approved]) => {
+                Line::new(Role::Good, "ok APPROVED. ").then("You have nothing more to do.")
+            }
+            None if counts.contains_key(&Status::Withdrawn) => {
+                Line::new(Role::Heading, "The request is withdrawn.")
+            }
             None if is_complete && !counts.contains_key(&Status::NotAttempted) => {
                 Line::new(Role::Heading, "The run has ended.")
             }
@@ -150,14 +234,10 @@ impl Group {
             ),
         }];
         lines.extend(self.tally());
-        let next = if self.awaits_approval() {
-            Some(
-                "An approver finds the plan on tab 8. When it is approved, press n here to carry it out.",
-            )
-        } else if counts.contains_key(&Status::Approved) {
-            Some("The plan's author can now carry it out.")
+        let next = if counts.contains_key(&Status::Approved) && self.is_review() {
+            Some("The run starts by itself in the console of the plan's author.")
         } else if counts.contains_key(&Status::Done) {
-            Some("On tab 1, e writes the incident report.")
+            Some("Press e to write the incident report, or Enter to see what is left.")
         } else {
             None
         };
@@ -178,7 +258,7 @@ impl Group {
         let problems = problems.iter().map(|report| {
             format!(
                 "{}  {}: {}",
-                report.id,
+                world.name_of(&report.id),
                 report.result.status.label(),
                 report.result.detail
             )
@@ -191,7 +271,10 @@ impl Group {
 fn role(status: Status) -> Role {
     match status {
         Status::Done | Status::Approved => Role::Good,
-        Status::WaitingForService | Status::AwaitingApproval | Status::Refused => Role::Info,
+        Status::WaitingForService
+        | Status::AwaitingApproval
+        | Status::Refused
+        | Status::Withdrawn => Role::Info,
         Status::Skipped | Status::NotAttempted => Role::Caution,
         Status::CommandFailed | Status::Contradicted => Role::Critical,
         Status::NotKnown => Role::Unknown,
@@ -252,6 +335,10 @@ fn examples(summary: &Summary) -> Vec<Line> {
     .concat()
 }
 
+fn approval_rows(reasons: &[String]) -> impl Iterator<Item = Line> {
+    reasons.iter().map(|why| row("NEEDS APPROVAL", why))
+}
+
 fn plan_page(plan: &SavedPlan, gaps: &[String], now: Now) -> Vec<Line> {
     let summary = plan.summary();
     let mut lines = vec![if plan.steps().is_empty() {
@@ -281,15 +368,7 @@ fn plan_page(plan: &SavedPlan, gaps: &[String], now: Now) -> Vec<Line> {
     }
     if !plan.steps().is_empty() {
         lines.push(Line::empty());
-        if summary.needing_approval > 0 {
-            lines.push(row(
-                "APPROVAL",
-                format!(
-                    "{} need an approval, which is given once for all",
-                    summary.needing_approval
-                ),
-            ));
-        }
+        lines.extend(approval_rows(&summary.reasons_for_approval));
         lines.extend(summary.command.iter().map(|command| {
             row(
                 "YOUR COMMAND",
@@ -301,16 +380,16 @@ fn plan_page(plan: &SavedPlan, gaps: &[String], now: Now) -> Vec<Line> {
                 "EACH PAYMENT",
                 "is looked up again, locked, logged and verified",
             ),
-            row(
-                "THE FIRST (CANARY)",
-                "runs alone and is checked against the rules",
-            ),
+            row("THE FIRST", "runs alone and is checked against the rules"),
             row(
                 "THE RUN STOPS ON",
                 "a change that cannot be verified, or Esc",
             ),
             row(WILL_NOT_HAPPEN, "no charge, no refund, nothing deleted"),
-            row("CANNOT BE UNDONE", "a finished payment stays finished"),
+            row(
+                "CANNOT BE UNDONE",
+                "a resumed payment stays as it is marked",
+            ),
         ]);
     }
     lines.extend(examples(summary));
@@ -336,11 +415,17 @@ fn review_page(id: &PlanId, review: &Review) -> Vec<Line> {
         ),
         row("REASON", id.untagged(&first.reason)),
     ];
+    lines.extend(approval_rows(&review.reasons_for_approval()));
+    lines.push(Line::empty());
+    if let Some(missing) = review.missing() {
+        let text = format!(" ! {missing} payments of this plan have no request yet.");
+        lines.push(Line::new(Role::Caution, text));
+    }
     if review.waiting().next().is_some() {
-        lines.push(
-            Line::new(Role::Heading, "WAITING FOR APPROVAL")
-                .and(Role::Dim, "   approving looks each one up again"),
-        );
+        lines.push(Line::new(Role::Heading, "WHAT WILL HAPPEN").and(
+            Role::Dim,
+            "   approving reads each charge at the provider again",
+        ));
         lines.extend(rows(&review.subtotals()));
     } else {
         lines.push(row(
@@ -355,15 +440,14 @@ fn review_page(id: &PlanId, review: &Review) -> Vec<Line> {
         )
     }));
     if let Some(stated) = review.stated() {
-        lines.push(
-            Line::new(Role::Heading, "THE WHOLE PLAN").and(Role::Dim, "   as its author saw it"),
-        );
-        lines.extend(
-            stated
-                .planned
-                .iter()
-                .map(|subtotal| Line::plain(subtotal.row())),
-        );
+        if stated.planned != review.subtotals() {
+            lines.push(
+                Line::new(Role::Heading, "THE WHOLE PLAN")
+                    .and(Role::Dim, "   as its author saw it"),
+            );
+            let planned = stated.planned.iter();
+            lines.extend(planned.map(|subtotal| Line::plain(subtotal.row())));
+        }
         lines.extend(exceptions(stated));
         lines.extend(examples(stated));
     }

@@ -328,7 +328,7 @@ pub fn next_lines(way: PlanGoal, asked: Option<&ApprovalRequest>) -> Vec<Line> {
                 "You can do other work meanwhile. Tab 8 lists the request, and a notice \
                  reports the decision."
                     .to_owned(),
-                "Then look up again (press a, then l) and resume (a, then r). The approval \
+                "Then look up again (press l) and resume (a, then r). The approval \
                  applies if the look-up's result is the same."
                     .to_owned(),
             ]

@@ -55,7 +55,6 @@ pub fn lines(
     }
     lines.push(Line::empty());
     let closing = match (way, request) {
-        (_, Request::LookUp) => "Nothing was charged and no state was changed.".to_owned(),
         (PlanGoal::Act | PlanGoal::BreakGlass, _) => {
             format!(
                 "{}: writing is off again. It was enabled only for this action.",

@@ -6,11 +6,10 @@ use crate::dialog::second::{PlanGoal, Second};
 use crate::dialog::setup_notes;
 use crate::dialog::steps::{Finished, Phase, Steps, Wish, row};
 use crate::retry_text;
-use crate::screen::record::next_lines;
 use crate::texts::{NOTHING_SENT, WILL_NOT_HAPPEN};
 use crate::ui::{Line, Role};
 use crate::world::{SecondOperator, World};
-use guard::action::{ConfirmLevel, Request};
+use guard::action::Request;
 use guard::approval::{ApprovalProgress, ApprovalRequest, newest_of};
 use guard::log::Outcome;
 use guard::plan::{Plan, Wording};
@@ -36,7 +35,6 @@ impl One {
             (PlanGoal::TakeBack, _) => &["Request", "Withdraw", "Result"],
             (PlanGoal::BreakGlass, _) => &["Plan", "Break glass", "Type to confirm", "Result"],
             _ if self.answers.is_some() => &["Request", "Decide", "Result"],
-            (_, Request::LookUp) => &["Plan", "Result"],
             (_, Request::Note | Request::Escalate | Request::Withdraw) => {
                 &["Plan", "Reason", "Result"]
             }
@@ -52,7 +50,11 @@ impl One {
                 Role::Dialog,
             ),
         };
-        (format!("{what} · {}", self.id), frame, names)
+        (
+            format!("{what} · {}", world.name_of(&self.id)),
+            frame,
+            names,
+        )
     }
 
     pub fn page(&self, steps: &Steps, world: &World, width: usize, now: Now) -> Vec<Line> {
@@ -182,10 +184,7 @@ impl One {
                 retry_text::made_lines(world, &self.id, made.after, width, now),
             );
         }
-        if request == Request::LookUp {
-            lines.push(Line::empty());
-            lines.extend(next_lines(world, &self.id, now));
-        } else if matches!(finished.outcome, Outcome::Done { .. }) {
+        if matches!(finished.outcome, Outcome::Done { .. }) {
             let asked = world
                 .records
                 .get(&self.id)
@@ -213,12 +212,6 @@ fn plan_lines(
     lines.extend(own_step);
     lines.push(Line::empty());
     lines.extend(second::onward_lines(plan, standing, now));
-    match plan.change().ladder() {
-        ConfirmLevel::PlanLine => {
-            lines.push(Line::new(Role::Key, "Enter").then(" asks the provider now."));
-        }
-        ConfirmLevel::Reason | ConfirmLevel::Phrase => {}
-    }
     lines
 }
 

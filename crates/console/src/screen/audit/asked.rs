@@ -4,7 +4,9 @@ use crate::ui::widgets::rows::span;
 use crate::ui::widgets::table::Column;
 use crate::ui::{Line, Role, Span};
 use crate::world::World;
+use guard::action::step_label;
 use guard::approval::{ApprovalRequest, ApprovalState};
+use monitor::approvals::whole_plan;
 use monitor::snapshot::Snapshot;
 use payments::ids::ApprovalId;
 use payments::time::{Now, Seconds, age, clock, format_duration};
@@ -15,10 +17,9 @@ const RECENT: Seconds = Seconds(3_600);
 const MOST_OVER: usize = 4;
 
 pub const COLUMNS: &[Column] = &[
-    Column::text("ID", 6, 7),
     Column::text("STATE", 9, 0),
-    Column::text("ACTION", 11, 2),
-    Column::ids("RECORD", 16, 1).up_to(40),
+    Column::text("ACTION", 12, 2).up_to(21),
+    Column::ids("PAYMENTS", 16, 1).up_to(40),
     Column::numbers("AMOUNT", 11, 0).up_to(16),
     Column::text("ASKED BY", 8, 1).up_to(14),
     Column::text("AGE", 6, 4),
@@ -80,19 +81,24 @@ pub fn cells(world: &World, request: &ApprovalRequest, now: Now) -> Vec<Span> {
         | ApprovalState::Lapsed
         | ApprovalState::Used => "-".to_owned(),
     };
+    let (action, payments, money) = if let Some(plan) = whole_plan(request) {
+        let (count, money) = plan.total();
+        ("resume", format!("{count} payments"), money.to_string())
+    } else {
+        let money = request.money.as_ref().map(ToString::to_string);
+        let money = money.unwrap_or_else(|| "?".to_owned());
+        (
+            step_label(&request.action),
+            world.name_of(&request.id),
+            money,
+        )
+    };
     vec![
         span(role, sign),
-        span(Role::Normal, request.number.to_string()),
         span(role, request.state.as_str()),
-        span(Role::Normal, request.action.clone()),
-        span(Role::Normal, request.id.to_string()),
-        span(
-            Role::Normal,
-            request
-                .money
-                .as_ref()
-                .map_or_else(|| "?".to_owned(), ToString::to_string),
-        ),
+        span(Role::Normal, action),
+        span(Role::Normal, payments),
+        span(Role::Normal, money),
         span(
             Role::Normal,
             if own {
@@ -116,10 +122,9 @@ pub fn cells(world: &World, request: &ApprovalRequest, now: Now) -> Vec<Span> {
 /// Returns the details of the request under the cursor.
 pub fn detail_lines(request: &ApprovalRequest) -> Vec<Line> {
     vec![
-        Line::new(Role::Dim, format!(" {} ", request.number))
-            .then(format!("{}.", request.outcome_text())),
+        Line::new(Role::Dim, " state: ").then(format!("{}.", request.outcome_text())),
         Line::new(Role::Dim, " reason: ").then(request.reason.clone()),
-        Line::new(Role::Dim, format!(" plan {} · ", request.plan_hash.short()))
+        Line::plain(" ")
             .and(Role::Key, "Enter")
             .then(if request.state == ApprovalState::Waiting {
                 " opens the request, to approve or refuse it."

@@ -4,6 +4,7 @@ use crate::ui::widgets::rows::span;
 use crate::ui::widgets::table::Column;
 use crate::ui::{Line, Role, Span};
 use crate::world::World;
+use guard::action::step_label;
 use guard::log::LogEntry;
 use payments::ids::LogId;
 use payments::time::clock;
@@ -48,7 +49,21 @@ fn role_of(entry: &LogEntry) -> (&'static str, Role) {
     }
 }
 
+/// Returns the cells of an exported entry, with the names that the database stores.
 pub fn cells(entry: &LogEntry) -> Vec<Span> {
+    let target = entry.target.as_ref().map(ToString::to_string);
+    cells_with(entry, &entry.action, target)
+}
+
+/// Returns the cells on the screen, which has no column for the entry's id.
+pub fn shown(world: &World, entry: &LogEntry) -> Vec<Span> {
+    let target = entry.target.as_ref().map(|id| world.name_of(id));
+    let mut cells = cells_with(entry, step_label(&entry.action), target);
+    cells.remove(1);
+    cells
+}
+
+fn cells_with(entry: &LogEntry, action: &str, target: Option<String>) -> Vec<Span> {
     let (sign, role) = role_of(entry);
     vec![
         span(role, sign),
@@ -62,14 +77,8 @@ pub fn cells(entry: &LogEntry) -> Vec<Span> {
                 .map_or_else(|| entry.session_user.clone(), ToString::to_string),
         ),
         span(Role::Normal, entry.entry.clone()),
-        span(Role::Normal, entry.action.clone()),
-        span(
-            Role::Normal,
-            entry
-                .target
-                .as_ref()
-                .map_or_else(|| "-".to_owned(), ToString::to_string),
-        ),
+        span(Role::Normal, action),
+        span(Role::Normal, target.unwrap_or_else(|| "-".to_owned())),
         span(role, entry.result.clone().unwrap_or_else(|| "-".to_owned())),
         span(
             Role::Normal,
@@ -83,7 +92,7 @@ pub fn detail_lines(entry: &LogEntry) -> Vec<Line> {
     let (_, role) = role_of(entry);
     let mut lines = Vec::new();
     if let Some(reason) = &entry.reason {
-        lines.push(Line::new(Role::Dim, format!(" {} reason: ", entry.id)).then(reason.clone()));
+        lines.push(Line::new(Role::Dim, " reason: ").then(reason.clone()));
     }
     if let Some(detail) = &entry.detail {
         let role = if role == Role::Critical {
@@ -103,8 +112,8 @@ pub fn detail_lines(entry: &LogEntry) -> Vec<Line> {
     lines.push(Line::new(
         Role::Dim,
         format!(
-            " plan {plan} · environment {} · database user {}{answers}",
-            entry.environment, entry.session_user
+            " entry {} · plan {plan} · database user {}{answers}",
+            entry.id, entry.session_user
         ),
     ));
     lines

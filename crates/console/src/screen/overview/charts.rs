@@ -11,7 +11,7 @@ use crate::world::World;
 use monitor::cause;
 use monitor::snapshot::{ChangeEvent, Signal, Snapshot};
 use payments::record::Record;
-use payments::time::{clock, since};
+use payments::time::{Seconds, clock, since};
 
 /// The labels of the change markers.
 const NUMBERS: [&str; 5] = ["①", "②", "③", "④", "⑤"];
@@ -22,7 +22,17 @@ const SHORTEST: u16 = 2;
 /// The rows of a chart's title, its axis and the times under it.
 const FRAME: u16 = 3;
 
-/// Draws the charts. `refused` is the style of the 409 chart.
+/// Whether either chart would show anything.
+pub fn has_data(world: &World, snapshot: &Snapshot) -> bool {
+    !world.waiting().is_empty() || has_conflicts(snapshot)
+}
+
+fn has_conflicts(snapshot: &Snapshot) -> bool {
+    let rates = snapshot.rates.value();
+    rates.is_some_and(|rates| rates.over(Seconds(3_600), snapshot.db_now).conflict > 0)
+}
+
+/// Draws the charts that have data. `refused` is the style of the 409 chart.
 pub fn view(
     world: &World,
     snapshot: &Snapshot,
@@ -38,12 +48,19 @@ pub fn view(
     let fixed = FRAME + u16::from(!marks.is_empty()) + u16::try_from(legend.len()).unwrap_or(0);
     let one = area.height.saturating_sub(fixed);
     let two = one.saturating_sub(2) / 2;
-    let rates = snapshot.rates.value().filter(|_| two >= SHORTEST);
+    let rates = snapshot
+        .rates
+        .value()
+        .filter(|_| two >= SHORTEST && has_conflicts(snapshot));
     let rows = if rates.is_some() { two } else { one }.min(TALLEST);
     if rows < SHORTEST {
         return;
     }
-    let mut lines = waiting(world, snapshot, axis, width, usize::from(rows));
+    let mut lines = if world.waiting().is_empty() {
+        Vec::new()
+    } else {
+        waiting(world, snapshot, axis, width, usize::from(rows))
+    };
     if !marks.is_empty() {
         lines.push(mark_row(&marks, width));
     }
@@ -97,9 +114,7 @@ fn waiting(world: &World, snapshot: &Snapshot, axis: Axis, width: usize, rows: u
         role: Role::Critical,
         scale: |count| count.to_string(),
     };
-    let title = if matches!(counted, [0, open] if open > 0)
-        || snapshot.signals_off.contains_key(&Signal::Stuck)
-    {
+    let title = if world.has_records() && matches!(counted, [0, open] if open > 0) {
         "OPEN PAYMENTS"
     } else {
         "STUCK PAYMENTS"

@@ -12,7 +12,6 @@ use crate::world::World;
 use monitor::alarm::{self, Level};
 use monitor::snapshot::{Signal, Snapshot};
 use payments::answer::Answer;
-use payments::money::Count;
 use payments::rates::{Minute, Rates};
 use payments::rule::{RuleReport, RuleState};
 use payments::text::wide::{Align, Keep, fit};
@@ -110,12 +109,6 @@ fn rows(world: &World, snapshot: &Snapshot, axis: Axis) -> Vec<Row> {
         .into_iter()
         .filter_map(|(signal, name)| pulse(world, snapshot, axis, signal, name))
         .collect();
-    let set_aside = snapshot.set_aside.as_ref();
-    rows.extend(set_aside.filter(|open| open.abandoned > 0).map(|open| Row {
-        level: Level::Ok,
-        now: Count::Exactly(open.abandoned).short(),
-        ..Row::not_known("abandoned")
-    }));
     match &snapshot.rates {
         Answer::Known { value, .. } => rows.extend(rates(world, value, axis)),
         Answer::NotKnown { .. } => rows.push(Row::not_known("responses")),

@@ -1,32 +1,31 @@
 //! The Overview's summary: what is wrong, why, what to do, and the result of live reconciliation.
 
+use super::next_step::next_step;
 use super::{Item, Row, level_role};
 use crate::place::ScreenId;
 use crate::retry_text;
 use crate::ui::{Line, Role};
 use crate::world::World;
 use crate::world::latest_poll::Freshness;
-use monitor::alarm::{self, Alarm, Assessment, Level};
+use crate::world::open_payments::Selection;
+use monitor::alarm::{self, Alarm, Assessment, Level, MAY_BE_CHARGED, UNKNOWN_OUTCOME};
 use monitor::approvals::waiting_sentence;
 use monitor::cause::{self, Group};
 use monitor::snapshot::{ChangeEvent, Signal, Snapshot};
 use monitor::store_error::StoreError;
-use monitor::survey::{Split, Standing};
+use monitor::survey::Split;
 use monitor::trend::History;
-use payments::live::{SetAside, is_live_rule};
-
-use payments::rule::{RuleReport, RuleState, Severity};
+use payments::rule::RuleReport;
 use payments::text::glyphs::Charset;
 use payments::time::{self, Instant, Now, Seconds, age, clock, spoken};
 
-mod waiting;
+mod others;
+mod states;
 
 /// The maximum number of causes shown.
 const CAUSES: usize = 3;
 /// The maximum number of changes shown.
 const CHANGES: usize = 3;
-/// The maximum number of other alarms shown.
-const OTHERS: usize = 3;
 /// The maximum length of a badge, so that it can be read at a glance.
 const BADGE: usize = 48;
 /// The width of a label.
@@ -51,14 +50,7 @@ pub fn items(world: &World) -> Vec<Item> {
     items
 }
 
-/// Returns the reports of the live reconciliation rules.
-fn provider_rules(snapshot: &Snapshot) -> impl Iterator<Item = &RuleReport> {
-    snapshot.rules.iter().filter(|report| {
-        is_live_rule(&report.rule.id) && !matches!(report.state, RuleState::Off { .. })
-    })
-}
-
-fn item_of(alarm: &Alarm) -> Option<Item> {
+pub(super) fn item_of(alarm: &Alarm) -> Option<Item> {
     if let Some(rule) = &alarm.rule {
         return Some(Item::Rule(rule.clone()));
     }
@@ -95,9 +87,12 @@ pub fn rows(world: &World, width: usize, now: Now) -> Vec<Row> {
         width,
     };
     match assessment.shown().first() {
-        None => story.calm(world, assessment, old),
+        None => {
+            story.calm(world, assessment, old);
+            story.states(world, snapshot, &split);
+        }
         Some(first) => {
-            story.headline(first);
+            story.headline(&with_states(world, assessment, first, &split));
             story.facts(
                 assessment,
                 first,
@@ -105,24 +100,25 @@ pub fn rows(world: &World, width: usize, now: Now) -> Vec<Row> {
                 trend(world, first, at).filter(|_| old.is_none()),
             );
             if assessment.waiting.is_some() {
-                story.split(world, snapshot, &split);
+                story.states(world, snapshot, &split);
                 story.why(world, snapshot, at);
             } else if !first.is_waiting_for_service() {
                 story.before(first, snapshot);
             }
         }
     }
-    match (old, assessment.shown().first()) {
-        (Some(old), _) => story.labelled("DO", Line::plain(old), None),
-        (None, Some(first)) if assessment.waiting.is_some() => {
-            story.next_step(world, snapshot, first, &split);
+    let step = next_step(world, &split).filter(|_| old.is_none());
+    if let Some(old) = old {
+        story.labelled("DO", Line::plain(old), None);
+    } else if let Some(step) = &step {
+        story.labelled("DO", step.line(), step.item.as_ref());
+        if let Some(off) =
+            cause::recoverer_switched_off(snapshot).filter(|_| assessment.waiting.is_some())
+        {
+            let who = off.who.as_deref().unwrap_or("its owner");
+            let then = format!("then ask {who} whether the recoverer can run again");
+            story.labelled("", Line::plain(then), None);
         }
-        (None, Some(first)) => story.labelled(
-            "DO",
-            Line::plain(first.next.clone()),
-            item_of(first).as_ref(),
-        ),
-        (None, None) => {}
     }
     story.runbooks(world, assessment);
     let is_another_alarm = assessment.alarms.iter().any(Alarm::is_waiting_for_service);
@@ -131,22 +127,18 @@ pub fn rows(world: &World, width: usize, now: Now) -> Vec<Row> {
         let line = Line::new(Role::Info, format!(" i {remark}. See tab ")).and(Role::Key, "8");
         story.wrapped(&line, 3, None);
     }
+    story.others(world, snapshot, assessment);
     // A clean reconciliation is hidden when stale, and goes last so that it pushes no alarm off a
     // small screen.
-    if provider_rules(snapshot).all(|report| report.breaches().is_empty()) {
-        story.others(assessment);
-        if old.is_none() {
-            story.provider(world, snapshot, &split, at);
-        }
-    } else {
-        story.provider(world, snapshot, &split, at);
-        story.others(assessment);
+    if old.is_none() {
+        story.agreement(world, snapshot, &split, at);
     }
-    let set_aside = snapshot.set_aside.as_ref().and_then(SetAside::sentence);
-    for remark in set_aside.iter().chain(&snapshot.remarks) {
+    story.set_aside(snapshot, &split);
+    for remark in &snapshot.remarks {
         story.wrapped(&Line::new(Role::Info, format!(" i {remark}")), 3, None);
     }
-    if let Some(waits) = waiting_sentence(snapshot, at) {
+    let is_next = step.is_some_and(|step| matches!(step.item, Some(Item::Approval(..))));
+    if let Some(waits) = waiting_sentence(snapshot, at).filter(|_| !is_next) {
         story.push(
             Line::new(Role::Info, format!(" i {waits}. See tab ")).and(Role::Key, "8"),
             None,
@@ -156,6 +148,24 @@ pub fn rows(world: &World, width: usize, now: Now) -> Vec<Row> {
         story.push(line, None);
     }
     story.rows
+}
+
+/// Brings the alarm about stuck payments up to date with what the provider has said about them.
+fn with_states(world: &World, assessment: &Assessment, alarm: &Alarm, split: &Split) -> Alarm {
+    let mut alarm = alarm.clone();
+    if assessment.waiting.is_none() {
+        return alarm;
+    }
+    if !split.shares.is_empty() || !world.has_records() {
+        alarm.what = alarm.what.replace(&format!(" or {UNKNOWN_OUTCOME}"), "");
+        alarm.what = alarm.what.replace(UNKNOWN_OUTCOME, "stuck");
+    }
+    if split.shares.keys().any(|state| state.is_charged()) {
+        alarm.consequence = alarm
+            .consequence
+            .replace(MAY_BE_CHARGED, "Customers were charged.");
+    }
+    alarm
 }
 
 fn nothing_yet(world: &World) -> Vec<Row> {
@@ -348,7 +358,8 @@ impl Story {
         let noun = if count == "1" { "payment " } else { "payments" };
         let line = Line::new(Role::Heading, format!("{count:>digits$} {noun}   "))
             .then(shortened(&group.why));
-        self.wrapped(&line, digits + 12, Some(&Item::Cause(group.why.clone())));
+        let item = Item::Payments(Selection::Cause(group.why.clone()));
+        self.wrapped(&line, digits + 12, Some(&item));
     }
 
     /// Adds the changes before an alarm that has no waiting payments. A spike's start is known to
@@ -419,98 +430,6 @@ impl Story {
         }
     }
 
-    fn provider(&mut self, world: &World, snapshot: &Snapshot, split: &Split, at: Instant) {
-        let mut reports = provider_rules(snapshot).peekable();
-        if reports.peek().is_none() {
-            return;
-        }
-        let oldest = snapshot
-            .live
-            .iter()
-            .min_by_key(|summary| summary.compared.map(|window| window.to));
-        let read = oldest.and_then(|summary| summary.extent(at));
-        let read = read
-            .map(|extent| format!("last {extent}"))
-            .unwrap_or_default();
-        let mut names = world.setup.context.terms.keys();
-        let title = match (names.next(), names.next()) {
-            (Some(one), None) => format!("COMPARED WITH {}", one.as_str().to_uppercase()),
-            _ => "COMPARED WITH THE PROVIDERS".to_owned(),
-        };
-        self.heading(&title, &read);
-        let mut agrees = true;
-        for report in reports {
-            match &report.state {
-                RuleState::Violated { .. } => {
-                    agrees = false;
-                    let (what, means) = alarm::describe_violations(report, &snapshot.rules);
-                    let money = if means.is_empty() {
-                        report.money().to_string()
-                    } else {
-                        means
-                    };
-                    let level = match report.rule.severity {
-                        Severity::Critical => Level::Critical,
-                        Severity::Caution => Level::Caution,
-                        Severity::Unclear => Level::NotKnown,
-                    };
-                    self.alarm(
-                        level,
-                        &what,
-                        &money,
-                        Some(&Item::Rule(report.rule.id.clone())),
-                    );
-                }
-                RuleState::NotKnown { why } => {
-                    if std::mem::take(&mut agrees) {
-                        self.alarm(Level::NotKnown, "NOT KNOWN", why, None);
-                    }
-                }
-                RuleState::Holds { .. } | RuleState::Off { .. } => {}
-            }
-        }
-        let charged = [Standing::Charged, Standing::ChargedAgain];
-        if agrees && charged.iter().any(|one| split.shares.contains_key(one)) {
-            self.push(
-                Line::plain("   apart from the open payments above, the charges match"),
-                None,
-            );
-        } else if agrees {
-            let acknowledged = match snapshot.live.iter().map(|one| one.acknowledged).sum() {
-                0_usize => String::new(),
-                count => format!(", except for {count} acknowledged"),
-            };
-            let line = format!("   the charges match our payments{acknowledged}");
-            self.push(Line::plain(line), None);
-        }
-    }
-
-    fn others(&mut self, assessment: &Assessment) {
-        let has_no_part =
-            |alarm: &&Alarm| alarm.rule.as_ref().is_none_or(|rule| !is_live_rule(rule));
-        let others: Vec<&Alarm> = assessment
-            .shown()
-            .into_iter()
-            .skip(1)
-            .filter(has_no_part)
-            .collect();
-        if others.is_empty() {
-            return;
-        }
-        self.heading("ALSO", "");
-        for alarm in others.iter().take(OTHERS) {
-            let money = if alarm.consequence.is_empty() {
-                alarm.money.to_string()
-            } else {
-                alarm.consequence.clone()
-            };
-            self.alarm(alarm.level, &alarm.what, &money, item_of(alarm).as_ref());
-        }
-        if let Some(more) = others.len().checked_sub(OTHERS).filter(|more| *more > 0) {
-            self.push(Line::new(Role::Dim, format!("   and {more} more")), None);
-        }
-    }
-
     fn alarm(&mut self, level: Level, what: &str, more: &str, item: Option<&Item>) {
         let line = Line::new(level_role(level), format!("{} {what}", level.sign()))
             .then(format!("   {more}"));
@@ -533,7 +452,7 @@ fn trend(world: &World, first: &Alarm, at: Instant) -> Option<String> {
         .filter(|signal| matches!(signal, Signal::Stuck | Signal::Unknown))?;
     if let Some((peak_at, peak)) = world.histories.get(&signal).and_then(History::fell_from) {
         // The headline may count both signals together, so the peak says which one it is of.
-        let counted = if signal == Signal::Stuck {
+        let counted = if signal == Signal::Stuck || !world.has_records() {
             "stuck"
         } else {
             "unknown"

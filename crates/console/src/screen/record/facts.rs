@@ -2,18 +2,15 @@
 
 use std::cmp::Ordering;
 
-use super::summary::{key_left, lease};
-use crate::decision;
+use super::summary::{key_left, lease, state_without_look_up};
 use crate::ui::{Line, Role};
 use crate::world::World;
-use guard::approval::WAITING_FOR_SERVICE;
 use monitor::cause;
 use payments::ids::RecordId;
 use payments::record::{Record, RecordStatus, RecoveryPoint};
 use payments::text::safe_value;
 use payments::time::Now;
 use payments::time::{clock, dated};
-use triage::verdict::Next;
 use triage::verdict::Triage;
 
 /// Returns the record's progress and its most used ids.
@@ -31,10 +28,14 @@ pub fn short_lines(
     let fact = |name: &str, value: String| {
         Line::new(Role::Dim, format!("{name} ")).then(format!("{value}   "))
     };
-    let order = fact("order", or(record.order.as_ref().map(ToString::to_string))).join(fact(
-        "payment",
-        or(record.payment.as_ref().map(ToString::to_string)),
-    ));
+    let whose = match world.customer_of(record) {
+        Some(customer) => fact("customer", customer.to_owned()),
+        None => fact(
+            "payment",
+            or(record.payment.as_ref().map(ToString::to_string)),
+        ),
+    };
+    let order = fact("order", or(world.order_number_of(record))).join(whose);
     let key = fact("provider remembers the key for", window(world, id, now));
     let mut lines = match (progress(record), width >= WIDE) {
         (Some([marks, names]), true) => vec![
@@ -49,6 +50,7 @@ pub fn short_lines(
                 Line::plain("   ").join(key),
             ]
         }
+        (None, _) if !world.has_records() => vec![Line::plain("   ").join(order)],
         (None, _) => vec![Line::plain("   ").join(order).join(key)],
     };
     let attempt = record
@@ -58,7 +60,7 @@ pub fn short_lines(
         ("last error", last_error(world, id)),
         ("next automatic try", next_try(world, now)),
     ]);
-    if record.status != RecordStatus::Done {
+    if record.status != RecordStatus::Done && world.has_records() {
         lines.push(tries.fold(Line::plain("   "), |line, (name, value)| {
             line.join(fact(name, value))
         }));
@@ -67,17 +69,13 @@ pub fn short_lines(
     lines.extend(crate::dashboard::lines(&crate::dashboard::of_record(
         world, id,
     )));
+    // The verdict does not know what the background has found out.
+    let answer = answer.filter(|_| state_without_look_up(world, record).is_none());
     lines.extend(answer.map(|is| {
-        let next = if is.next == Next::Resume && decision::waiting(world, id).is_some() {
-            WAITING_FOR_SERVICE
-        } else {
-            is.next.as_str()
-        };
         Line::new(Role::Dim, "   for the customer: ").then(format!(
-            "{}, confidence {}; {}",
+            "{}, confidence {}",
             is.verdict.as_str(),
-            is.confidence.as_str(),
-            next
+            is.confidence.as_str()
         ))
     }));
     lines
@@ -205,13 +203,11 @@ pub fn fact_lines(world: &World, id: &RecordId, now: Now) -> Vec<Line> {
         Line::new(Role::Dim, format!("   {name:<12} ")).then(safe_value(&value).into_owned())
     };
     let mut lines = vec![
-        fact("scope", record.id.scope.to_string()),
-        fact("key", record.id.key.to_string()),
         fact(
             "payment",
             or(record.payment.as_ref().map(ToString::to_string)),
         ),
-        fact("order", or(record.order.as_ref().map(ToString::to_string))),
+        fact("order", or(world.order_number_of(record))),
         fact("amount", or(record.money.as_ref().map(ToString::to_string))),
         fact(
             "provider",
@@ -224,28 +220,36 @@ pub fn fact_lines(world: &World, id: &RecordId, now: Now) -> Vec<Line> {
                 .as_ref()
                 .map_or_else(|| "none stored".into(), ToString::to_string),
         ),
-        fact(
-            "stuck at",
-            or(record.recovery_point.as_ref().map(ToString::to_string)),
-        ),
-        fact("lease", lease(record, at)),
-        fact("attempt", or(record.attempt.map(|a| a.0.to_string()))),
-        fact("version", record.version.short()),
-        fact("key kept for", window(world, id, now)),
     ];
+    if world.has_records() {
+        let point = record.recovery_point.as_ref().map(ToString::to_string);
+        lines.extend([
+            fact("scope", record.id.scope.to_string()),
+            fact("key", record.id.key.to_string()),
+            fact("stuck at", or(point)),
+            fact("lease", lease(record, at)),
+            fact("attempt", or(record.attempt.map(|a| a.0.to_string()))),
+            fact("key kept for", window(world, id, now)),
+        ]);
+    }
     let Some(facts) = facts else { return lines };
     let detail = &facts.detail;
-    lines.push(fact(
-        "provider key",
-        or(detail.provider_key.as_ref().map(ToString::to_string)),
-    ));
-    lines.push(fact("fingerprint", or(detail.fingerprint.clone())));
-    lines.push(fact(
-        "HTTP status",
-        detail
-            .response_code
-            .map_or_else(|| "none stored".into(), |c| c.to_string()),
-    ));
+    let stored = [
+        (
+            "provider key",
+            detail.provider_key.as_ref().map(ToString::to_string),
+        ),
+        ("fingerprint", detail.fingerprint.clone()),
+        (
+            "HTTP status",
+            detail.response_code.map(|code| code.to_string()),
+        ),
+    ];
+    lines.extend(
+        stored
+            .into_iter()
+            .filter_map(|(name, value)| Some(fact(name, value?))),
+    );
     if let Some(owner) = &detail.ref_owner {
         lines.push(Line::new(
             Role::Critical,
@@ -260,10 +264,10 @@ pub fn fact_lines(world: &World, id: &RecordId, now: Now) -> Vec<Line> {
             .money
             .as_ref()
             .map_or_else(|| "amount not known".into(), ToString::to_string);
-        let text = format!(
-            "{} {} {money} under {}/{}",
-            sibling.payment, sibling.status, sibling.scope, sibling.key
-        );
+        let mut text = format!("{} {} {money}", sibling.payment, sibling.status);
+        if world.has_records() {
+            text = format!("{text} under {}/{}", sibling.scope, sibling.key);
+        }
         lines.push(fact("same order", text));
     }
     lines

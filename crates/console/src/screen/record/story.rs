@@ -144,13 +144,15 @@ pub fn provider_lines(world: &World, id: &RecordId, now: Now) -> Vec<Line> {
     let mut all: Vec<&Evidence> = facts.evidence.iter().collect();
     all.sort_by_key(|e| std::cmp::Reverse((e.started_at, e.id)));
     if all.is_empty() {
-        return vec![Line::new(Role::Heading, " THE PROVIDER").and(
-            Role::Dim,
-            "  has not been asked yet. Press l to look up this record.",
-        )];
+        let text = match world.state_of(&facts.detail.record) {
+            Some(_) => "  was asked in the background. Press l to see its response.",
+            None => "  has not been asked yet. Press l to look up this record.",
+        };
+        return vec![Line::new(Role::Heading, " THE PROVIDER").and(Role::Dim, text)];
     }
     let mut lines = vec![Line::new(Role::Heading, " PROVIDER LOOK-UPS")];
     for evidence in all {
+        // The id is what `unstuck audit dispute` takes.
         let name = evidence
             .id
             .map_or_else(|| "not stored".to_owned(), |id| id.to_string());

@@ -4,7 +4,9 @@ use crate::decision;
 use crate::retry_text;
 use crate::ui::{Line, Role};
 use crate::world::World;
+use guard::action::step_label;
 use guard::approval::{ApprovalState, ResumeState, newest_of};
+use guard::payment_state::PaymentState;
 use payments::evidence::{ChargeOwner, Class, LookupOutcome, Observed};
 use payments::ids::RecordId;
 use payments::payment::PaymentStatus;
@@ -88,6 +90,9 @@ pub fn sentence_of(world: &World, record: &Record, now: Now) -> (String, Vec<Str
             vec![NOT_BY_HAND.into()],
         );
     }
+    if let Some(state) = state_without_look_up(world, record) {
+        return sentence_of_state(state, &here, &money, &provider);
+    }
     let hits = found(world, &record.id);
     let moved: Vec<&Observed> = hits
         .iter()
@@ -104,7 +109,7 @@ pub fn sentence_of(world: &World, record: &Record, now: Now) -> (String, Vec<Str
                          once, but that is not recorded yet."
                     ),
                     vec![format!(
-                        "{NOT_BY_HAND} Do not refund before the record is finished, or the \
+                        "{NOT_BY_HAND} Do not refund before it is resumed, or the \
                          refund would have no payment to refer to."
                     )],
                 );
@@ -160,6 +165,12 @@ pub fn sentence_of(world: &World, record: &Record, now: Now) -> (String, Vec<Str
             );
         }
     }
+    if let Some(state) = world
+        .state_of(record)
+        .filter(|one| *one != PaymentState::NotKnown)
+    {
+        return sentence_of_state(state, &here, &money, &provider);
+    }
     match (&record.recovery_point, &record.payment_status) {
         (Some(RecoveryPoint::Charged), _) => (
             format!(
@@ -200,6 +211,40 @@ pub fn sentence_of(world: &World, record: &Record, now: Now) -> (String, Vec<Str
             )],
         ),
     }
+}
+
+/// Says what a state means, where no single charge explains it. `here` is the status of our row.
+fn sentence_of_state(
+    state: PaymentState,
+    here: &str,
+    money: &str,
+    provider: &str,
+) -> (String, Vec<String>) {
+    let meaning = match state {
+        PaymentState::Charged => format!("{provider} has charged {money}."),
+        PaymentState::ChargedTwice => {
+            format!("{provider} has charged {money}, and has another charge for this order.")
+        }
+        PaymentState::NotKnown => format!("{provider} has no final answer about {money}."),
+        PaymentState::Held => format!("{provider} has reserved {money}, but has not captured it."),
+        PaymentState::Declined => format!("{provider} has declined {money}."),
+        PaymentState::Abandoned => {
+            format!("The customer began to pay {money} at {provider}, and has not finished.")
+        }
+        PaymentState::NoCharge => format!("{provider} shows no charge for {money}."),
+        PaymentState::Refunded => format!("{provider} has charged {money} and refunded it."),
+    };
+    (
+        format!("{here} in our database. {meaning}"),
+        vec![NOT_BY_HAND.into()],
+    )
+}
+
+/// Returns the state of a payment that only the background has found out.
+pub fn state_without_look_up(world: &World, record: &Record) -> Option<PaymentState> {
+    let facts = world.records.get(&record.id);
+    let has_look_up = facts.is_some_and(|facts| !facts.evidence.is_empty());
+    world.state_of(record).filter(|_| !has_look_up)
 }
 
 /// The sentences for an operator's hold, unless it is known to be written into the service's lease.
@@ -327,6 +372,8 @@ pub fn head(world: &World, record: &Record, now: Now) -> Vec<Line> {
     };
     let word = if record.status == RecordStatus::Done {
         "DONE".to_owned()
+    } else if let Some(state) = world.state_of(record) {
+        state.label().to_uppercase()
     } else {
         payment_state_label(record)
     };
@@ -400,11 +447,25 @@ pub fn next_lines(world: &World, id: &RecordId, now: Now) -> Vec<Line> {
                     .to_owned(),
             )]
         }
+        None if let Some(next) = next_after_look_up(world, id, &step) => vec![lead(next)],
         None => step_lines(step, world.db_now(now), lead),
     };
     lines.extend(decision::instruction_lines(world, id, now));
     lines.extend(second_line(world, id, now));
     lines
+}
+
+/// Returns the step that the background has found, which the operator's own look-up has to confirm.
+fn next_after_look_up(world: &World, id: &RecordId, step: &Step) -> Option<String> {
+    let record = world.record(id)?;
+    state_without_look_up(world, record).filter(|_| matches!(step, Step::LookUpFirst { .. }))?;
+    let surveyed = world.surveyed(record)?;
+    Some(if surveyed.is_finishable {
+        let step = step_label(&surveyed.next);
+        format!("press l to read the charge again. You can then resume it: {step}.")
+    } else {
+        "press l to read its charges, and to see what can be done.".to_owned()
+    })
 }
 
 /// Returns the operator's own approval request for this record, while it is still relevant.
@@ -435,16 +496,15 @@ fn step_lines(step: Step, at: Instant, lead: impl Fn(String) -> Line) -> Vec<Lin
     match step {
         Step::LookUpFirst { why } => {
             vec![lead(
-                "look up at the provider first (press a, then l). It charges nothing. ".to_owned()
-                    + &why,
+                "look up at the provider first (press l). It charges nothing. ".to_owned() + &why,
             )]
         }
         Step::Wait { why, look_again } if look_again <= at => {
-            vec![lead(format!("look up again now (press a, then l). {why}"))]
+            vec![lead(format!("look up again now (press l). {why}"))]
         }
         Step::Wait { why, look_again } => vec![
             lead(format!(
-                "wait, and look up again after {} (press a, then l).",
+                "wait, and look up again after {} (press l).",
                 clock(look_again)
             )),
             Line::plain(format!("         {why}")),
@@ -492,7 +552,7 @@ pub fn preview_lines(world: &World, id: &RecordId, now: Now) -> Vec<Line> {
         return vec![Line::new(Role::Unknown, " ? NOT KNOWN").then("  not in the latest poll")];
     };
     let at = world.db_now(now);
-    let mut lines = vec![Line::new(Role::Heading, id.to_string())];
+    let mut lines = vec![Line::new(Role::Heading, world.name_of(id))];
     lines.extend(head(world, record, now));
     lines.extend(retry_text::state_lines(world, id, now));
     lines.push(Line::empty());
@@ -500,11 +560,10 @@ pub fn preview_lines(world: &World, id: &RecordId, now: Now) -> Vec<Line> {
         lines.push(Line::new(Role::Dim, format!("{name:<11} ")).then(value));
     };
     let or = |text: Option<String>| text.unwrap_or_else(|| "not known".into());
-    fact("order", or(record.order.as_ref().map(ToString::to_string)));
-    fact(
-        "payment",
-        or(record.payment.as_ref().map(ToString::to_string)),
-    );
+    fact("order", or(world.order_number_of(record)));
+    if let Some(customer) = world.customer_of(record) {
+        fact("customer", customer.to_owned());
+    }
     fact("amount", or(record.money.as_ref().map(ToString::to_string)));
     fact(
         "provider",
@@ -517,14 +576,13 @@ pub fn preview_lines(world: &World, id: &RecordId, now: Now) -> Vec<Line> {
             .as_ref()
             .map_or_else(|| "none stored".into(), ToString::to_string),
     );
-    fact(
-        "stuck at",
-        or(record.recovery_point.as_ref().map(ToString::to_string)),
-    );
-    fact("attempt", or(record.attempt.map(|a| a.0.to_string())));
-    fact("lease", lease(record, at));
-    fact("key left", key_left(world, record, now));
-    fact("version", record.version.short());
+    if world.has_records() {
+        let point = record.recovery_point.as_ref().map(ToString::to_string);
+        fact("stuck at", or(point));
+        fact("attempt", or(record.attempt.map(|a| a.0.to_string())));
+        fact("lease", lease(record, at));
+        fact("key left", key_left(world, record, now));
+    }
     lines.push(Line::empty());
     if world.records.contains_key(id) {
         lines.extend(next_lines(world, id, now));
@@ -543,7 +601,8 @@ pub fn sign_of(world: &World, record: &Record) -> (&'static str, Role) {
         return (" i", Role::Info);
     }
     let was_sent = record.recovery_point == Some(RecoveryPoint::ProviderCalled);
-    if was_sent || record.payment_status == Some(PaymentStatus::Unknown) {
+    let is_charged = world.state_of(record).is_some_and(PaymentState::is_charged);
+    if was_sent || is_charged || record.payment_status == Some(PaymentStatus::Unknown) {
         ("!!", Role::Critical)
     } else {
         (" !", Role::Caution)

@@ -10,8 +10,8 @@ use crate::ui::widgets::rows::or;
 use crate::ui::widgets::table::Column;
 use crate::ui::{Role, Span};
 use crate::world::World;
-use guard::action::next_step_label;
-use monitor::snapshot::Signal;
+use guard::action::{next_step_label, step_label};
+use guard::payment_state::PaymentState;
 use payments::ids::RecordId;
 use payments::record::Record;
 use payments::time::stamp;
@@ -20,70 +20,119 @@ use payments::time::{Now, age, format_duration, since};
 /// A function that returns a column's cell for a record.
 pub type Cell = fn(&World, &Record, Now) -> Span;
 
-/// Returns the columns. A retry request widens the NEXT column at the cost of the recovery point.
-pub fn for_list(world: &World, ids: &[RecordId], now: Now) -> (Vec<Column>, Vec<Cell>) {
-    let retry_text = ids
-        .iter()
-        .any(|id| retry_text::next_step_label(world, id, now).is_some());
+/// Returns the columns that this mapping can fill.
+pub fn for_list(world: &World, ids: &[RecordId]) -> (Vec<Column>, Vec<Cell>) {
+    let records = || ids.iter().filter_map(|id| world.record(id));
     let is_decided = ids.iter().any(|id| decision::waiting(world, id).is_some());
-    let (at, next) = match (is_decided, retry_text) {
-        (true, _) => (13, 24),
-        (false, true) => (13, 15),
-        (false, false) => (15, 9),
-    };
     // A narrow window drops the recovery point before it drops the news that a payment is decided.
-    let (at_rank, next_rank) = if is_decided { (3, 2) } else { (2, 3) };
-    let when = if world.zone == TimeFormat::Ages {
-        "AGE"
+    let next = if is_decided {
+        Column::text("NEXT", 24, 2)
     } else {
-        "SINCE"
+        Column::text("NEXT", 15, 3).up_to(21)
     };
-    let table: [(Column, Cell); 11] = [
+    let state: (Column, Cell) = (Column::text("STATE", 24, 4), |world, r, _| {
+        or(world.state_of(r).map(PaymentState::label), "not asked yet")
+    });
+    let state = records()
+        .any(|one| world.state_of(one).is_some())
+        .then_some(state);
+    let customer: (Column, Cell) = (Column::text("CUSTOMER", 16, 6).up_to(32), |world, r, _| {
+        or(world.customer_of(r), "-")
+    });
+    let customer = records()
+        .any(|one| world.customer_of(one).is_some())
+        .then_some(customer);
+    let when = match world.zone {
+        TimeFormat::Ages => "AGE",
+        TimeFormat::Utc => "SINCE",
+    };
+    let age_and_amount: [(Column, Cell); 2] = [
+        (Column::text(when, 6, 1).up_to(17), age_of),
+        (Column::numbers("AMOUNT", 12, 1).up_to(14), |_, r, _| {
+            or(r.money.as_ref(), "?")
+        }),
+    ];
+    let order: Cell = |world, r, _| or(world.order_number_of(r), "-");
+    let next: (Column, Cell) = (next, |world, r, now| {
+        let Span { role, text } = next_of(world, r, now);
+        let can_be_paid = matches!(
+            world.state_of(r),
+            Some(PaymentState::Declined | PaymentState::Abandoned)
+        );
+        let text = match text.as_str() {
+            "escalate" if world.is_escalated(&r.id) => "escalated",
+            // The recovery table refuses an attempt that the customer can still complete.
+            "escalate" if can_be_paid => "still payable",
+            step => step_label(step),
+        };
+        let text = text.to_owned();
+        Span { role, text }
+    });
+    let mut columns: Vec<(Column, Cell)> = Vec::new();
+    if world.has_records() {
+        columns.extend(record_ids());
+        columns.extend(age_and_amount);
+        columns.extend(state);
+        columns.push(next);
+        columns.extend(record_details());
+        columns.push((Column::ids("ORDER", 10, 8).up_to(14), order));
+    } else {
+        columns.push(if records().any(|one| one.order.is_some()) {
+            (Column::ids("ORDER", 8, 0).up_to(24), order)
+        } else {
+            (Column::ids("PAYMENT", 8, 0).up_to(24), |_, r, _| {
+                plain(&r.id.key)
+            })
+        });
+        columns.extend(customer);
+        columns.extend(age_and_amount);
+        columns.extend(state);
+        columns.push(next);
+    }
+    if world.setup.context.terms.len() != 1 {
+        columns.push((Column::text("PROVIDER", 9, 7).up_to(12), |_, r, _| {
+            or(r.provider.as_ref(), "?")
+        }));
+    }
+    if records().any(|one| one.owner.is_some()) {
+        columns.push((Column::text("OWNER", 8, 9).up_to(12), |_, r, _| {
+            or(r.owner.as_ref(), "-")
+        }));
+    }
+    columns.into_iter().unzip()
+}
+
+fn record_ids() -> [(Column, Cell); 2] {
+    [
         (Column::ids("SCOPE", 8, 1).up_to(16), |_, r, _| {
             plain(&r.id.scope)
         }),
         (Column::ids("KEY", 12, 0).up_to(24), |_, r, _| {
             plain(&r.id.key)
         }),
-        (
-            Column::text(when, 6, 1).up_to(17),
-            |world, r, now| match world.zone {
-                TimeFormat::Ages => plain(&format_duration(age(r.created_at, world.db_now(now)))),
-                TimeFormat::Utc => plain(&since(r.created_at, world.db_now(now))),
-            },
-        ),
-        (
-            Column::text("STUCK AT", at, at_rank).up_to(15),
-            |_, r, _| or(r.recovery_point.as_ref(), "?"),
-        ),
-        (Column::numbers("AMOUNT", 12, 1).up_to(14), |_, r, _| {
-            or(r.money.as_ref(), "?")
+    ]
+}
+
+fn record_details() -> [(Column, Cell); 3] {
+    [
+        (Column::text("STUCK AT", 15, 5), |_, r, _| {
+            or(r.recovery_point.as_ref(), "?")
         }),
-        (Column::text("PROVIDER", 9, 6).up_to(12), |_, r, _| {
-            or(r.provider.as_ref(), "?")
-        }),
-        (Column::numbers("TRY", 3, 5), |_, r, _| {
+        (Column::numbers("TRY", 3, 6), |_, r, _| {
             or(r.attempt.map(|attempt| attempt.0), "?")
         }),
         (Column::text("KEY LEFT", 8, 7), |world, r, now| {
             plain(&key_left(world, r, now))
         }),
-        (Column::text("NEXT", next, next_rank), next_of),
-        (Column::ids("ORDER", 10, 8).up_to(14), |_, r, _| {
-            or(r.order.as_ref(), "-")
-        }),
-        (Column::text("OWNER", 8, 9).up_to(12), |_, r, _| {
-            or(r.owner.as_ref(), "-")
-        }),
-    ];
-    // Where no records are mapped, a payment has neither a recovery point nor attempts.
-    let alone = world
-        .snapshot()
-        .is_some_and(|snapshot| snapshot.signals_off.contains_key(&Signal::Stuck));
-    table
-        .into_iter()
-        .filter(|(column, _)| !alone || !["STUCK AT", "TRY"].contains(&column.title))
-        .unzip()
+    ]
+}
+
+fn age_of(world: &World, record: &Record, now: Now) -> Span {
+    let now = world.db_now(now);
+    match world.zone {
+        TimeFormat::Ages => plain(&format_duration(age(record.created_at, now))),
+        TimeFormat::Utc => plain(&since(record.created_at, now)),
+    }
 }
 
 /// The sign and the cells of a record.

@@ -95,9 +95,18 @@ fn fits(world: &World, record: &Record, term: &str) -> Option<bool> {
     }
     let has = |text: Text, value: &str| text(record).to_lowercase().contains(value);
     Some(begins(&FIELDS, &term).map_or_else(
-        || FIELDS.iter().any(|(_, text)| has(*text, &term)),
-        |(text, value)| has(text, value),
+        || FIELDS.iter().any(|(_, text)| has(*text, &term)) || is_named(world, record, &term),
+        |(text, value)| {
+            has(text, value) || (term.starts_with("order:") && is_named(world, record, value))
+        },
     ))
+}
+
+/// Whether the order's number or the customer contains this lower-case text.
+fn is_named(world: &World, record: &Record, text: &str) -> bool {
+    let customer = world.customer_of(record).map(str::to_owned);
+    let mut names = world.order_number_of(record).into_iter().chain(customer);
+    names.any(|name| name.to_lowercase().contains(text))
 }
 
 /// Returns the first term with an invalid limit or an unknown filter name.

@@ -1,0 +1,202 @@
+//! The one state of an open payment. Every screen, plan and report shows it in the same words.
+
+use serde::{Deserialize, Serialize};
+
+use crate::record_facts::RecordFacts;
+use payments::evidence::{Absence, ChargeOwner, Class, LookupOutcome, Observed};
+use payments::live::FindingKind;
+use payments::payment::PaymentStatus;
+use payments::record::RecordDetail;
+use payments::recovery::is_fully_refunded;
+use payments::terms::Orders;
+
+/// What has happened to the money of an open payment. The most urgent state comes first.
+#[derive(Debug, Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum PaymentState {
+    /// The provider has the money, and our database does not show it.
+    Charged,
+    /// The provider has the money of this payment, and of another charge for the same order.
+    ChargedTwice,
+    /// The provider did not answer, the charge is not final, or it may not be this payment's.
+    NotKnown,
+    /// The amount is authorised and not captured.
+    Held,
+    Declined,
+    /// The customer began to pay and has not finished.
+    Abandoned,
+    /// A look-up that cannot miss a charge has found none.
+    NoCharge,
+    /// The charge was refunded in full.
+    Refunded,
+}
+
+impl PaymentState {
+    pub fn label(self) -> &'static str {
+        match self {
+            Self::Charged => "charged but not recorded",
+            Self::ChargedTwice => "charged twice",
+            Self::NotKnown => "not known",
+            Self::Held => "held",
+            Self::Declined => "declined",
+            Self::Abandoned => "abandoned",
+            Self::NoCharge => "no charge found",
+            Self::Refunded => "charged, then refunded",
+        }
+    }
+
+    /// Whether the provider has money that our database does not show.
+    pub fn is_charged(self) -> bool {
+        matches!(self, Self::Charged | Self::ChargedTwice)
+    }
+
+    /// Returns the state that a finding of live reconciliation shows for an open payment.
+    pub fn of_finding(kind: FindingKind) -> Option<Self> {
+        [
+            (FindingKind::NotRecorded, Self::Charged),
+            (FindingKind::ChargedTwice, Self::ChargedTwice),
+        ]
+        .into_iter()
+        .find_map(|(known, state)| (known == kind).then_some(state))
+    }
+
+    /// Classifies a payment by its newest look-up. Returns `None` if it has none.
+    pub fn of(facts: &RecordFacts) -> Option<Self> {
+        let evidence = facts.newest_evidence()?;
+        let is_complete = match &evidence.outcome {
+            _ if evidence.disputed.is_some() => return Some(Self::NotKnown),
+            LookupOutcome::NotFound {
+                absence: Absence::Consistent,
+                ..
+            } => return Some(Self::NoCharge),
+            LookupOutcome::NotFound { .. } | LookupOutcome::Unreachable { .. } => {
+                return Some(Self::NotKnown);
+            }
+            LookupOutcome::Found { unanswered, .. } => unanswered.is_none(),
+        };
+        let detail = &facts.detail;
+        let charges = evidence.deciding_charges();
+        let own = || {
+            charges
+                .iter()
+                .copied()
+                .filter(|charge| is_own(charge, detail))
+        };
+        let has_own = |class| own().any(|charge| charge.class == class);
+        if let Some(paid) = own().find(|charge| charge.class == Class::Succeeded) {
+            let is_double = |other: &Observed| pays_same_order_again(other, paid, detail);
+            return Some(if charges.iter().copied().any(is_double) {
+                Self::ChargedTwice
+            } else {
+                Self::Charged
+            });
+        }
+        let is_unpaid = |charge: &Observed| matches!(charge.class, Class::Failed | Class::Open);
+        let is_unpaid_or_held =
+            |charge: &Observed| is_unpaid(charge) || charge.class == Class::Authorised;
+        let is_refunded =
+            own().all(|charge| charge.class == Class::Failed || is_fully_refunded(charge));
+        Some(if !is_complete {
+            Self::NotKnown
+        } else if has_own(Class::Reversed) && is_refunded {
+            Self::Refunded
+        } else if has_own(Class::Authorised) && charges.iter().copied().all(is_unpaid_or_held) {
+            Self::Held
+        } else if !charges.iter().copied().all(is_unpaid) {
+            Self::NotKnown
+        } else if own().any(is_declined_attempt) && !own().any(is_untried_checkout) {
+            Self::Declined
+        } else if has_own(Class::Open) {
+            Self::Abandoned
+        } else {
+            Self::NotKnown
+        })
+    }
+}
+
+fn is_own(charge: &Observed, detail: &RecordDetail) -> bool {
+    let owner = charge.owner(detail);
+    owner == ChargeOwner::ThisPayment
+        || (owner == ChargeOwner::ThisOrder && charge.names_only_the_order(detail))
+}
+
+/// A declined attempt may stay open at the provider, because the customer can try another card.
+fn is_declined_attempt(charge: &Observed) -> bool {
+    charge.class == Class::Failed || charge.details.declined_because.is_some()
+}
+
+fn is_untried_checkout(charge: &Observed) -> bool {
+    charge.class == Class::Open && !is_declined_attempt(charge)
+}
+
+/// Whether `other` is a second unrefunded charge for the order that `paid` pays. A deposit or a card
+/// verification has another amount, and counts only if a paid row of the order stores it.
+fn pays_same_order_again(other: &Observed, paid: &Observed, detail: &RecordDetail) -> bool {
+    let is_recorded = detail.siblings.iter().any(|sibling| {
+        sibling.status == PaymentStatus::Succeeded
+            && sibling.provider_ref.as_ref().is_some_and(|id| other.is(id))
+    });
+    detail.terms.orders != Orders::PaidSeveralTimes
+        && other.class == Class::Succeeded
+        && !other.is(&paid.provider_ref)
+        && !other.is_unattributed()
+        && (is_recorded || other.money() == paid.money())
+}
+
+#[cfg(test)]
+mod tests {
+    use payments::samples::{found, hit, paid, stuck};
+
+    use super::*;
+    use crate::samples::record_facts;
+
+    fn state(charges: Vec<Observed>, paid_by: Option<&str>) -> PaymentState {
+        let mut detail = stuck();
+        detail
+            .siblings
+            .extend(paid_by.map(|id| paid("pay_other", id)));
+        PaymentState::of(&record_facts(detail, vec![found(5, charges)])).unwrap()
+    }
+
+    #[test]
+    fn charged_twice_needs_two_charges_at_the_provider() {
+        let charge = |id| hit(id, Class::Succeeded);
+        assert_eq!(state(vec![charge("ch_1")], None), PaymentState::Charged);
+        assert_eq!(
+            state(vec![charge("ch_1")], Some("ch_1")),
+            PaymentState::NotKnown
+        );
+        assert_eq!(
+            state(vec![charge("ch_1")], Some("ch_2")),
+            PaymentState::Charged
+        );
+        assert_eq!(
+            state(vec![charge("ch_1"), charge("ch_2")], Some("ch_2")),
+            PaymentState::ChargedTwice
+        );
+    }
+
+    #[test]
+    fn an_authorisation_is_held() {
+        assert_eq!(
+            state(vec![hit("ch_1", Class::Authorised)], None),
+            PaymentState::Held
+        );
+    }
+
+    #[test]
+    fn only_a_full_refund_counts_as_refunded() {
+        let mut charge = hit("ch_1", Class::Reversed);
+        charge.money.captured = Some(charge.money.amount);
+        charge.money.refunded = Some(charge.money.amount);
+        assert_eq!(state(vec![charge.clone()], None), PaymentState::Refunded);
+        charge.money.refunded = Some(1);
+        assert_eq!(state(vec![charge.clone()], None), PaymentState::NotKnown);
+        charge.money.refunded = None;
+        charge
+            .details
+            .caveats
+            .push("The amount is not shown.".to_owned());
+        assert_eq!(state(vec![charge], None), PaymentState::NotKnown);
+    }
+}

@@ -1,0 +1,79 @@
+//! The look-ups of a large plan share lists of charges, and those for a change never rest on saved ones.
+
+use std::sync::Arc;
+
+use engine::account::{Account, Setup};
+use engine::ask_provider::{Basis, ask_provider};
+use payments::evidence::{Class, Evidence};
+use payments::ids::{Operator, RecordId};
+use payments::query::Query;
+use serde_json::{Value, json};
+
+use super::{Shop, charges};
+
+const STUCK: std::ops::Range<i32> = 10..40;
+
+fn fields_for(payment: i32) -> Value {
+    json!({
+        "metadata": {"payment_id": payment.to_string()},
+        "amount_refunded": 0, "refunds": {"data": []},
+    })
+}
+
+/// Returns a shop with three paid payments, and thirty that were charged and not recorded.
+async fn after_a_crash() -> (Shop, Arc<Account>) {
+    let mut shop = Shop::open().await;
+    for number in (1..4).chain(STUCK) {
+        let (state, stored) = if STUCK.contains(&number) {
+            ("new", String::new())
+        } else {
+            ("paid", format!("pi_{number}"))
+        };
+        shop.add_row(number, state, &stored, 20).await;
+        shop.pay(&number.to_string(), 20, &fields_for(number));
+    }
+    let provider = Arc::new(shop.provider());
+    let account = Account::new(Setup::in_memory(provider, "shop", Arc::clone(&shop.store)));
+    (shop, account)
+}
+
+async fn look_up_all(shop: &Shop, account: &Account, basis: Basis) -> Vec<Evidence> {
+    let mut queries = Vec::new();
+    for number in STUCK {
+        let id = RecordId::new("payment", number.to_string());
+        let facts = shop.store.record_facts(&id).await.unwrap().unwrap();
+        queries.push(Query::about(&facts.detail, Operator::new("kim")));
+    }
+    ask_provider(&shop.store, account, &queries, basis).await
+}
+
+#[tokio::test]
+async fn a_batch_reads_its_charges_again_from_one_list() {
+    let (shop, account) = after_a_crash().await;
+    let planned = look_up_all(&shop, &account, Basis::Saved).await;
+    for evidence in &planned {
+        assert!(evidence.is_from_saved_evidence(), "{evidence:?}");
+    }
+    shop.stripe.take_requests();
+
+    let read = look_up_all(&shop, &account, Basis::FreshInBulk).await;
+    for (number, evidence) in STUCK.zip(&read) {
+        assert_eq!(charges(evidence), [format!("pi_{number} Succeeded")]);
+        assert!(!evidence.is_from_saved_evidence());
+    }
+    let requests = shop.stripe.take_requests();
+    assert!((1..10).contains(&requests), "{requests} requests");
+}
+
+#[tokio::test]
+async fn a_refund_or_a_second_charge_after_the_plan_is_seen_by_the_batch() {
+    let (shop, account) = after_a_crash().await;
+    look_up_all(&shop, &account, Basis::Saved).await;
+    shop.stripe.refund("10", 4_900);
+    shop.pay("again", 0, &fields_for(11));
+
+    let read = look_up_all(&shop, &account, Basis::FreshInBulk).await;
+    assert_eq!(read[0].charges()[0].class, Class::Reversed);
+    assert_eq!(read[1].charges().len(), 2, "{:?}", read[1]);
+    assert_eq!(charges(&read[2]), ["pi_12 Succeeded"]);
+}
