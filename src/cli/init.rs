@@ -31,7 +31,7 @@ use payments::evidence::Mode;
 use payments::time::{age, format_duration};
 use pgconnect::Variable;
 use provider::Adapter;
-use rehearsal::history::Step;
+use rehearsal::history::{Part, Step};
 use rehearsal::report::Report;
 use search::{LookUps, WORKER_LIFE};
 use setup::Setup;
@@ -275,8 +275,14 @@ async fn choose_finish(
     } else {
         Finish::default()
     };
+    // Without a link no record is an example, and no answer could turn `[finish]` on.
+    let mut operations = look_ups.rehearsal.history.operations.iter();
+    let is_linked = !draft.mapping().lacks_link()
+        || operations
+            .any(|one| one.row(Part::Record).is_some() && one.row(Part::Payment).is_some());
     let kept = answers
         .as_deref_mut()
+        .filter(|_| is_linked)
         .map(|answers| ask::unknown_values(&mut finish, answers, out))
         .unwrap_or_default();
     let finish = &finish;
@@ -292,7 +298,7 @@ async fn choose_finish(
     }
     for step in Step::ALL {
         let unknown = finish.step(step).unknown_columns();
-        if finish.step(step).has_example && !unknown.is_empty() {
+        if is_linked && finish.step(step).has_example && !unknown.is_empty() {
             out.line(&format!(
                 "[finish.{}] stays off, because no rule was found for what your service writes to {}. \
                  Run unstuck init without --yes to supply that. The other values were learned:",

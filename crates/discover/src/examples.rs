@@ -11,6 +11,7 @@ use super::lexicon::Sense as S;
 use super::link::{self, Side};
 use super::names::{senses, words};
 use super::proposal::Relation;
+use super::request_link::{find_order_field, link_through_order};
 use super::row::{self, Row};
 use super::{Certainty, Discovery, ROWS, not_seen, roles, sample};
 use payments::evidence::Observed;
@@ -61,6 +62,15 @@ impl Inspector<'_> {
             }
         }
         link::from_rows(&mut records, &mut payments, &finished, &named);
+        if payments.relation.get("record").is_none()
+            && let Some(field) = find_order_field(&records, &finished)
+            && let Some(column) = payments.relation.expression(payments.table, "order_id")
+        {
+            let rows = self
+                .rows_with(mapped(&payments), &column, &field.orders())
+                .await;
+            link_through_order(&mut records, &mut payments, &field, &rows);
+        }
     }
 
     pub(super) async fn read_samples(

@@ -36,6 +36,7 @@ mod read;
 mod records;
 mod recovery;
 mod related;
+mod request_link;
 mod roles;
 mod row;
 mod sample;

@@ -136,6 +136,14 @@ impl StoredTime {
         }
     }
 
+    /// Whether one time was copied from the other. Separate writes do not agree to the millisecond,
+    /// while whole seconds often do.
+    pub fn is_copy_of(self, other: Self) -> bool {
+        self.form == other.form
+            && self.at.timestamp_subsec_millis() != 0
+            && (self.at - other.at).abs() < TimeDelta::milliseconds(1)
+    }
+
     pub fn to_value(self) -> Value {
         match self.form {
             TimeForm::Zoned => self.at.to_rfc3339_opts(SecondsFormat::AutoSi, false).into(),
@@ -168,6 +176,8 @@ pub struct Comparison {
     pub finished_at: Instant,
     /// Whether our value has a new UUID, which equals any other UUID.
     pub has_generated_id: bool,
+    /// When the record and the payment were created. A copy of such a time has to be exact.
+    pub creation_times: [Option<StoredTime>; 2],
 }
 
 impl Comparison {
@@ -209,6 +219,10 @@ impl Comparison {
     fn is_same(self, ours: &Value, theirs: &Value) -> bool {
         let time = |value| StoredTime::read(value, self.finished_at);
         if let Some((ours, theirs)) = time(ours).zip(time(theirs)) {
+            let mut creation_times = self.creation_times.into_iter().flatten();
+            if creation_times.any(|created| theirs.is_copy_of(created)) {
+                return theirs.is_copy_of(ours);
+            }
             let offset = (theirs.at - self.finished_at).num_seconds();
             let gap = (ours.at - theirs.at).num_seconds().abs();
             return ours.form == theirs.form && gap <= time_tolerance(offset);
@@ -229,10 +243,13 @@ mod tests {
 
     use super::*;
 
+    const CREATED: &str = "2026-03-01T11:59:59.321179+00:00";
+
     fn path_of_mismatch(ours: &Value, theirs: &Value) -> Option<String> {
         let comparison = Comparison {
             finished_at: "2026-03-01T12:00:00Z".parse().unwrap(),
             has_generated_id: false,
+            creation_times: [StoredTime::read(&json!(CREATED), Instant::UNIX_EPOCH), None],
         };
         Some(comparison.mismatch(ours, theirs)?.path.join("."))
     }
@@ -255,6 +272,13 @@ mod tests {
             path_of_mismatch(&wrong, &document).as_deref(),
             Some("result.body.b")
         );
+    }
+
+    #[test]
+    fn a_copy_of_the_creation_time_is_not_the_time_of_the_finish() {
+        let copied = json!("2026-03-01T11:59:59.321Z");
+        assert!(path_of_mismatch(&json!("2026-03-01T12:00:00+00:00"), &copied).is_some());
+        assert_eq!(path_of_mismatch(&json!(CREATED), &copied), None);
     }
 
     #[test]

@@ -11,7 +11,7 @@ use crate::changes::{Change, Changes, is_counter, is_status};
 use crate::example::{Origin, describe};
 use crate::history::{History, Operation, Part, Row, Step};
 use crate::report::{Difference, Tally};
-use crate::value::{Comparison, Mismatch, StoredTime};
+use crate::value::{Comparison, Mismatch, StoredTime, decoded};
 pub use planned::{Nature, PlannedColumn, PlannedRow, PlannedStep, Target};
 
 /// The operations of one step, rewound to the moment before the service finished them.
@@ -28,6 +28,8 @@ struct Case<'h> {
     operation: &'h Operation,
     charge: Option<&'h Observed>,
     finished_at: Instant,
+    /// When the record and the payment were created, if they existed before the finish.
+    creation_times: [Option<StoredTime>; 2],
 }
 
 /// The mismatches of one column, each with its case.
@@ -50,6 +52,8 @@ impl<'h> Scene<'h> {
                 operation,
                 charge: *charge,
                 finished_at: changes.finished_at(history, operation),
+                creation_times: [Part::Record, Part::Payment]
+                    .map(|part| creation_time(history, operation, part)),
             })
             .collect();
         Self {
@@ -314,6 +318,7 @@ impl Case<'_> {
         Comparison {
             finished_at: self.finished_at,
             has_generated_id: false,
+            creation_times: [None; 2],
         }
     }
 
@@ -321,12 +326,26 @@ impl Case<'_> {
         if column.nature == Nature::NeedsCharge && self.charge.is_none() {
             return None;
         }
-        let comparison = Comparison {
+        let mut comparison = Comparison {
             has_generated_id: column.nature != Nature::Exact,
             ..self.comparison()
         };
+        // A column such as `updated_at` may just never have been touched, but a response repeats a time on purpose.
+        if decoded(theirs).is_object() {
+            comparison.creation_times = self.creation_times;
+        }
         comparison.mismatch(ours, theirs)
     }
+}
+
+fn creation_time(history: &History, operation: &Operation, part: Part) -> Option<StoredTime> {
+    if part == Part::Payment && history.inserts_payment() {
+        return None;
+    }
+    let mut columns = history.tables.get(&part)?.columns.iter();
+    let column = columns.find(|column| column.role.as_deref() == Some("created_at"))?;
+    let value = operation.row(part)?.get(&column.name)?;
+    StoredTime::read(value, operation.detail.record.created_at)
 }
 
 /// Whether a column of an outbox row changes when the row is sent.

@@ -377,6 +377,7 @@ impl Fact {
             (Conversion::None, Some(own), Some(other)) => own.total_cmp(&other).is_eq(),
             (Conversion::None, ..) => {
                 *own == sample.value
+                    || is_copied_time(own, sample)
                     || row::text(own).is_some_and(|own| Some(own) == row::text(&sample.value))
             }
         }
@@ -386,6 +387,13 @@ impl Fact {
         let mut meanings = senses(name).into_iter().flatten();
         words(name) == words(&self.column) || meanings.any(|sense| self.senses.contains(&sense))
     }
+}
+
+/// Whether a sample repeats a time in another notation, such as with `Z` or in milliseconds.
+fn is_copied_time(original: &Value, sample: &Sample<'_>) -> bool {
+    let read = |value| StoredTime::read(value, sample.operation.finished_at?.0);
+    let times = read(&sample.value).zip(read(original));
+    times.is_some_and(|(copy, original)| copy.is_copy_of(original))
 }
 
 /// The values of each sample one level further in.

@@ -239,7 +239,8 @@ fn check_complete(schema: &Schema, step: Step, all: &[Statement]) -> Result<(), 
     {
         return Err(format!(
             "a record and its payment are finished together, but the mapping does not link \
-             them. Add record = {{ scope = \"…\", key = \"…\" }} to {}",
+             them. Add record = {{ scope = \"…\", key = \"…\" }} to {}, with the payment's columns \
+             that hold them. If it has none, write the key as {{ sql = \"…\" }}",
             schema.mapping.section(Relation::Payments)
         ));
     }

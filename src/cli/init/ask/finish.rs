@@ -79,12 +79,13 @@ fn unknown_value(
     Supplied::Nothing
 }
 
-/// Reads a value as it is written in the file. A text needs no quotes.
+/// Reads a value as it is written in the file. A text needs no quotes, and a document may be JSON.
 fn parse_value(answer: &str) -> Result<Value, String> {
     let document: Option<BTreeMap<String, Value>> =
         toml::from_str(&format!("value = {answer}")).ok();
     let value = document
         .and_then(|mut document| document.remove("value"))
+        .or_else(|| serde_json::from_str(answer).ok().filter(Value::is_object))
         .unwrap_or_else(|| json!(answer));
     if let Some(sql) = value.get("sql").and_then(Value::as_str) {
         Expression::parse(sql)?;
